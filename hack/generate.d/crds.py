@@ -13,7 +13,8 @@ CustomResourceDefinition in which two keys stand for something else, wherever a 
       with: {NAME: SCHEMA} these being there too
 
 Keys beside them are added to what they stand for, or take precedence. The result goes to crds/ and, for Helm, in the
-same words to charts/rempart/crds/; the members of a region's spec to the schema of the chart's values. With --check nothing is written, and the exit status is 1 where a file would change.
+same words to charts/rempart/crds/; the members of a region's spec to the schema of the chart's values. With --check nothing
+is written, and the exit status is 1 where a file would change.
 The same input always gives the same bytes.
 """
 

@@ -148,7 +148,8 @@ class Run {
     const bool changed = !fixed.changes.empty();
     if (changed || !fixed.left.empty())
       part.outcomes.push_back({label, source, std::move(fixed.changes), std::move(fixed.left)});
-    if (InboundTraffic::IsAbout(api_version, kind)) part.traffic.push_back({ns, states_namespace || IsClusterScoped(object), fixed.object});
+    if (InboundTraffic::IsAbout(api_version, kind))
+      part.traffic.push_back({ns, states_namespace || IsClusterScoped(object), fixed.object});
     if (!changed) return std::nullopt;
     // What was filled in to judge it is not the manifest's.
     if (!states_namespace) fixed.object["metadata"].erase("namespace");

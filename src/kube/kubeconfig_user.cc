@@ -1,10 +1,10 @@
 #include "src/kube/kubeconfig_user.h"
 
+#include <arpa/inet.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <boost/asio/ip/address.hpp>
 #include <charconv>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -20,8 +20,6 @@
 namespace rempart::kube {
 namespace {
 
-namespace ip = boost::asio::ip;
-
 constexpr std::chrono::minutes kForAPerson{10};
 constexpr std::string_view kBlanks = " \t";
 
@@ -31,30 +29,34 @@ std::string FirstSet(const Getenv& getenv, std::initializer_list<const char*> na
   return {};
 }
 
-std::optional<ip::address> AddressIn(std::string_view text) {
-  if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
-  boost::system::error_code error;
-  const auto address = ip::make_address(std::string(text), error);
-  return error ? std::nullopt : std::optional(address);
-}
+struct Address {
+  bool is_v4;
+  std::array<unsigned char, 16> bytes;  // those of IPv4 are the last four
+  bool operator==(const Address&) const = default;
+};
 
-// An address' bytes; those of IPv4 have 12 in front, so that the two kinds are never equal.
-std::array<unsigned char, 16> BytesOf(const ip::address& address) {
-  return address.is_v4() ? ip::make_address_v6(ip::v4_mapped, address.to_v4()).to_bytes() : address.to_v6().to_bytes();
+std::optional<Address> AddressIn(std::string_view text) {
+  if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
+  const std::string copy(text);
+  Address address{true, {}};
+  if (::inet_pton(AF_INET, copy.c_str(), address.bytes.data() + 12) == 1) return address;
+  address.is_v4 = false;
+  if (::inet_pton(AF_INET6, copy.c_str(), address.bytes.data()) == 1) return address;
+  return std::nullopt;
 }
 
 // "10.0.0.0/8" has the address.
-bool IsWithin(const ip::address& address, std::string_view range) {
+bool IsWithin(const Address& address, std::string_view range) {
   const auto slash = range.find('/');
   const auto first = AddressIn(range.substr(0, slash));
   int bits = 0;
   const std::string_view digits = slash == range.npos ? std::string_view() : range.substr(slash + 1);
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), bits);
-  if (!first || first->is_v4() != address.is_v4() || error != std::errc() || end != digits.data() + digits.size() ||
-      bits < 0 || bits > (address.is_v4() ? 32 : 128))
+  if (!first || first->is_v4 != address.is_v4 || error != std::errc() || end != digits.data() + digits.size() ||
+      bits < 0 || bits > (address.is_v4 ? 32 : 128))
     return false;
-  if (address.is_v4()) bits += 96;
-  const auto a = BytesOf(address), b = BytesOf(*first);
+  if (address.is_v4) bits += 96;
+  const auto &a = address.bytes, &b = first->bytes;
   for (int bit = 0; bit < bits; ++bit) {
     const auto byte = static_cast<std::size_t>(bit) / 8;
     if (((a[byte] ^ b[byte]) >> (7 - bit % 8) & 1) != 0) return false;

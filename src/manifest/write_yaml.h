@@ -1,5 +1,5 @@
-// JSON values -> YAML that every reader of Kubernetes' tools takes for the same values; written by yaml-cpp, which stays
-// behind this header. What is no character (U+FFFE, a broken sequence) becomes U+FFFD. Pure; any thread.
+// JSON values -> YAML that every reader of Kubernetes' tools takes for the same values; written by yaml-cpp, which
+// stays behind this header. What is no character (U+FFFE, a broken sequence) becomes U+FFFD. Pure; any thread.
 #pragma once
 
 #include <cstddef>

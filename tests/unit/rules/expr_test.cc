@@ -24,7 +24,8 @@ TEST(Cel, AsTheServerReadsIt) {
       {kName == "a\"b\\c\n", R"((object.?metadata.?name.orValue("") == "a\"b\\c\x0a"))"},
       {Object()["metadata"]["labels"]["rempart.dev/region"].AsText(),
        R"(object.?metadata.?labels[?"rempart.dev/region"].orValue(""))"},
-      {Object()["metadata"]["namespace"].AsText(), R"(dyn(object.?metadata)[?"namespace"].orValue(""))"},  // a reserved word
+      {Object()["metadata"]["namespace"].AsText(),
+       R"(dyn(object.?metadata)[?"namespace"].orValue(""))"},  // a reserved word
       {Object()["a"][kName].Present(), R"(object.?a[?object.?metadata.?name.orValue("")].hasValue())"},
       {!(kName == "x") && Truth(true) && Truth(false), R"((!(object.?metadata.?name.orValue("") == "x") && false))"},
       {kName == "a" || (kName == "b" && kName == "c"),

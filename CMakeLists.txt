@@ -10,6 +10,7 @@ set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 include(GNUInstallDirs)
 
 option(REMPART_TESTS "build the test programs" ON)
+option(REMPART_UNITY "compile the sources of a folder together: a first build is faster, one after a small change slower" ON)
 option(REMPART_FUZZ "build the fuzz targets (preset fuzz: clang's libFuzzer)" OFF)
 set(REMPART_SANITIZE "" CACHE STRING "value for -fsanitize=, empty for none")
 set(REMPART_COMMIT "unknown" CACHE STRING "commit that --version names (hack/build and the Dockerfile set it)")
@@ -70,6 +71,14 @@ function(precompile target)
   endif()
 endfunction()
 
+# The sources of a folder are compiled a dozen at a time, so that the templates which they share are compiled once. Hence what is
+# private to a source needs a name that no other source of its folder has, and each file of tests has a namespace of its own.
+function(compile_together target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${REMPART_UNITY} UNITY_BUILD_BATCH_SIZE 12)
+  # GCC takes an included source for a header, where a member of a private type would be a fault.
+  target_compile_options(${target} PRIVATE $<$<AND:$<BOOL:${REMPART_UNITY}>,$<CXX_COMPILER_ID:GNU>>:-Wno-subobject-linkage>)
+endfunction()
+
 # One static library a folder. The order of the calls is the order of the floors: a library may link only what
 # stands above it here, so src/ cannot reach up into operator/.
 function(rempart_library name dir)
@@ -84,6 +93,7 @@ function(rempart_library name dir)
   target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${ARGN})
   precompile(${name} REUSE_FROM rempart_precompiled)
+  compile_together(${name})
 endfunction()
 
 # Its definitions are few: a precompiled header serves whoever has these and more.
@@ -136,6 +146,7 @@ file(GLOB main_parts CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/operator/main/*.cc)
 list(FILTER main_parts EXCLUDE REGEX "_main\\.cc$")
 add_library(rempart_main STATIC ${main_parts})
 target_link_libraries(rempart_main PUBLIC rempart_nodes rempart_workload rempart_audit rempart_cli rempart_daemon PRIVATE CLI11::CLI11)
+precompile(rempart_main REUSE_FROM rempart_precompiled)  # not together: each program links its own parts alone
 foreach(main ${mains})
   get_filename_component(program ${main} NAME_WE)   # rempart_operator_main.cc -> rempart-operator
   string(REGEX REPLACE "_main$" "" program ${program})
@@ -167,6 +178,7 @@ if(REMPART_TESTS)
   if(support)
     add_library(test_support STATIC ${support})
     target_include_directories(test_support PUBLIC ${CMAKE_SOURCE_DIR})
+    compile_together(test_support)
     precompile(test_support REUSE_FROM rempart_precompiled)
     target_link_libraries(test_support PUBLIC rempart_nodes rempart_workload test_checkout GTest::gmock)
   else()
@@ -179,6 +191,7 @@ if(REMPART_TESTS)
     file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${dir}/*.cc)
     if(sources)
       add_executable(${program} ${sources})
+      compile_together(${program})
       target_link_libraries(${program} PRIVATE ${ARGN} test_checkout GTest::gmock GTest::gtest_main)
       if(TARGET rapidcheck)
         target_link_libraries(${program} PRIVATE rapidcheck)

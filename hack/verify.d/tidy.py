@@ -22,7 +22,7 @@ from pathlib import Path
 from new_code import BASE, ROOT, all_files, has_base, new_code
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
-PRECOMPILED = re.compile(r" -fpch-preprocess| -Winvalid-pch| -include \S+/cmake_pch\.hxx")
+PRECOMPILED = re.compile(r" -fpch-preprocess| -Winvalid-pch| -Wno-subobject-linkage| -include \S+/cmake_pch\.hxx")
 MONTH = 30 * 86400
 
 
@@ -54,12 +54,18 @@ def with_headers(name: str) -> set[str]:
     return seen
 
 
+def apart(unit: dict[str, str]) -> list[dict[str, str]]:
+    """One command for each source that this one compiles."""
+    command = re.sub(r" -o \S+", "", PRECOMPILED.sub("", unit["command"]))
+    file = unit["file"]
+    sources = INCLUDE.findall(Path(file).read_text()) if Path(file).parent.name == "Unity" else [file]
+    return [{"directory": unit["directory"], "file": source, "command": command.replace(file, source)} for source in sources]
+
+
 def without_precompiled(build: Path) -> Path:
-    """A folder with the compiler's commands as they are without precompiled headers: clang cannot read GCC's, and a source
-    that lacks an #include is to be found."""
-    units = json.loads((build / "compile_commands.json").read_text())
-    for unit in units:
-        unit["command"] = PRECOMPILED.sub("", unit["command"])
+    """A folder with the compiler's commands for each source alone, without precompiled headers: clang cannot read GCC's, and a
+    source that lacks an #include is to be found."""
+    units = [one for unit in json.loads((build / "compile_commands.json").read_text()) for one in apart(unit)]
     plain = build / "without-precompiled"
     plain.mkdir(exist_ok=True)
     (plain / "compile_commands.json").write_text(json.dumps(units))

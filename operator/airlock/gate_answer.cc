@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "src/base/json.h"
+#include "src/base/json_members.h"
 #include "src/base/printable.h"
 
 namespace rempart::airlock {
@@ -26,12 +27,11 @@ const Json& At(const Json& object, const char* key) {
   const auto it = object.is_object() ? object.find(key) : object.end();
   return object.is_object() && it != object.end() ? *it : kNone;
 }
-std::string TextOf(const Json& value) { return value.is_string() ? value.get<std::string>() : ""; }
 
 GateReply Unknown(std::string message) { return {.verdict = Verdict::kUnknown, .message = std::move(message)}; }
 
 // Of a sample, [<time>, "<value>"]: numbers come as texts, since JSON has no NaN.
-std::optional<double> ValueOf(const Json& sample) {
+std::optional<double> NumberOfSample(const Json& sample) {
   if (!sample.is_array() || sample.size() != 2 || !sample[1].is_string()) return std::nullopt;
   const std::string& text = sample[1].get_ref<const std::string&>();
   const char* const end = text.data() + text.size();
@@ -42,7 +42,7 @@ std::optional<double> ValueOf(const Json& sample) {
 
 // The one sample of an answer; else why there is none.
 std::pair<const Json*, std::string> SampleOf(const Json& data, Language language) {
-  const std::string type = TextOf(At(data, "resultType"));
+  const std::string type = TextOrEmpty(At(data, "resultType"));
   const Json& result = At(data, "result");
   if (type == "scalar") return {&result, ""};
   if (type != "vector" || !result.is_array())
@@ -73,10 +73,10 @@ rest::Call QueryOf(const api::Gate& gate) {
 GateReply JudgeAnswer(const api::Gate& gate, const Result<rest::Answer>& answer, Language language) {
   if (!answer) return Unknown(answer.error().message);
   const auto document = ParseJson(answer->body, kLimits);
-  const std::string status = document ? TextOf(At(*document, "status")) : "";
+  const std::string status = document ? TextOrEmpty(At(*document, "status")) : "";
   if (status == "error")
     return Unknown(Say(language, "Prometheus answered: {}", "Prometheus a répondu : {}",
-                       Printable(TextOf(At(*document, "error")), kMaxShown)));
+                       Printable(TextOrEmpty(At(*document, "error")), kMaxShown)));
   if (status != "success" || answer->status != 200)
     return Unknown(Say(language, "HTTP {} that is no answer of Prometheus: {}",
                        "HTTP {}, qui n'est pas une réponse de Prometheus : {}", answer->status,
@@ -84,10 +84,11 @@ GateReply JudgeAnswer(const api::Gate& gate, const Result<rest::Answer>& answer,
   // A part of the data may be missing.
   if (const Json& warnings = At(*document, "warnings"); warnings.is_array() && !warnings.empty())
     return Unknown(Say(language, "Prometheus answered with a warning: {}",
-                       "Prometheus a répondu avec une mise en garde : {}", Printable(TextOf(warnings[0]), kMaxShown)));
+                       "Prometheus a répondu avec une mise en garde : {}",
+                       Printable(TextOrEmpty(warnings[0]), kMaxShown)));
   const auto [sample, why] = SampleOf(At(*document, "data"), language);
   if (sample == nullptr) return Unknown(why);
-  const auto value = ValueOf(*sample);
+  const auto value = NumberOfSample(*sample);
   if (!value || !std::isfinite(*value)) {
     const Json& shown = sample->is_array() && sample->size() == 2 ? (*sample)[1] : *sample;
     return Unknown(Say(language, "the value is {}, no number", "la valeur est {}, pas un nombre",

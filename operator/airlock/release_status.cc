@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/api/conditions.h"
+#include "src/base/json_members.h"
 #include "src/base/text.h"
 #include "src/kube/status.h"
 
@@ -18,16 +19,12 @@ using api::Say;
 
 constexpr std::size_t kMaxMessage = 1000;
 
-const Json* Member(const Json& object, const char* key) {
-  const auto it = object.is_object() ? object.find(key) : object.end();
-  return object.is_object() && it != object.end() ? &*it : nullptr;
-}
 std::string TextAt(const Json& object, const char* key) {
-  const Json* member = Member(object, key);
+  const Json* member = FindMember(object, key);
   return member != nullptr && member->is_string() ? member->get<std::string>() : "";
 }
 int IntAt(const Json& object, const char* key) {
-  const Json* member = Member(object, key);
+  const Json* member = FindMember(object, key);
   return member != nullptr && member->is_number_integer() ? member->get<int>() : 0;
 }
 
@@ -56,7 +53,7 @@ GatedSoak ReadGatedSoak(const Json& wave) {
   GatedSoak soak;
   if (const auto since = ParseTime(TextAt(wave, "heldSince"))) soak.held_since = *since;
   if (const auto held = ParseDuration(TextAt(wave, "held"))) soak.held = *held;
-  const Json* gates = Member(wave, "gates");
+  const Json* gates = FindMember(wave, "gates");
   if (gates == nullptr || !gates->is_array()) return soak;
   for (const Json& one : *gates) {
     GateProgress gate{.name = TextAt(one, "name"),
@@ -175,7 +172,7 @@ Progress ReadProgress(const api::Release& release) {
   progress.state = *state;
   progress.message = TextAt(status, "message");
   progress.attempt = IntAt(status, "attempt");
-  const Json* waves = Member(status, "waves");
+  const Json* waves = FindMember(status, "waves");
   if (waves == nullptr || !waves->is_array()) return progress;
   for (const Json& one : *waves) {
     const auto wave_state = ParseWaveState(TextAt(one, "state"));
@@ -185,7 +182,7 @@ Progress ReadProgress(const api::Release& release) {
     wave.updated = IntAt(one, "updated");
     wave.total = IntAt(one, "total");
     wave.gated = ReadGatedSoak(one);
-    if (const Json* excused = Member(one, "excused"); excused != nullptr && excused->is_array())
+    if (const Json* excused = FindMember(one, "excused"); excused != nullptr && excused->is_array())
       for (const Json& workload : *excused)
         if (workload.is_string()) wave.excused.push_back(workload.get<std::string>());
     progress.waves.push_back(std::move(wave));
@@ -196,7 +193,7 @@ Progress ReadProgress(const api::Release& release) {
 std::vector<Notice> ReadNotices(const api::Release& release) {
   std::vector<Notice> notices;
   const Json status = OwnStatus(release);
-  const Json* list = Member(status, "notices");
+  const Json* list = FindMember(status, "notices");
   if (list == nullptr || !list->is_array()) return notices;
   for (const Json& one : *list) {
     const auto state = ParseDelivery(TextAt(one, "state"));

@@ -21,17 +21,17 @@ namespace {
 
 using Need = SpecReader::Need;
 
-constexpr std::size_t kMaxKeys = 16;
+constexpr std::size_t kMaxAirlockKeys = 16;
 constexpr std::size_t kMaxRepositories = 100;
 constexpr std::size_t kMaxWaves = 20;
 constexpr std::size_t kMaxGates = 10;
 constexpr std::size_t kMaxQuery = 4096;
 constexpr std::int64_t kMaxFailures = 100;
 constexpr std::size_t kMaxRecipients = 10;
-constexpr std::size_t kMaxImages = 50;
+constexpr std::size_t kMaxReleaseImages = 50;
 constexpr std::size_t kMaxCa = 64 * 1024;
-constexpr std::size_t kMaxSelector = 64 * 1024;
-constexpr std::size_t kMaxEnvelope = 128 * 1024;
+constexpr std::size_t kMaxWaveSelector = 64 * 1024;
+constexpr std::size_t kMaxApprovalEnvelope = 128 * 1024;
 constexpr std::int64_t kMaxUnavailable = 10'000;
 constexpr std::int64_t kMaxAttempt = 1'000;
 
@@ -79,7 +79,7 @@ const TextRule kServiceRule{
     IsServiceAddress, "an address like https://prometheus.monitoring:9090; http:// is for loopback addresses only"};
 const TextRule kQueryRule{[](std::string_view text) { return !text.empty() && CountCharacters(text) <= kMaxQuery; },
                           "a query in PromQL, of at most 4096 characters"};
-const TextRule kNameRule{[](std::string_view text) { return kNodeNameRule.holds(text); }, "an object's name"};
+const TextRule kObjectNameRule{[](std::string_view text) { return kNodeNameRule.holds(text); }, "an object's name"};
 const TextRule kKeyRule{[](std::string_view text) { return !text.empty(); }, "a public key in PEM"};
 const TextRule kCaRule{[](std::string_view text) { return text.size() <= kMaxCa; },
                        "certificates in PEM, of at most 64 KiB"};
@@ -128,10 +128,10 @@ void ReadApprover(const Field& at, SpecReader& reader, std::vector<Approver>& al
 
 void ReadApprovals(const Field& at, SpecReader& reader, Airlock& airlock) {
   if (!reader.Object(at, Need::kRequired)) return;
-  airlock.quorum = static_cast<std::size_t>(reader.Int(at["quorum"], 1, kMaxKeys, 1));
+  airlock.quorum = static_cast<std::size_t>(reader.Int(at["quorum"], 1, kMaxAirlockKeys, 1));
   if (!at["quorum"].value.exists()) reader.Refuse(at["quorum"], "is missing: say how many approvers a release needs");
   airlock.distinct_organisations = reader.Bool(at["distinctOrganisations"], false);
-  reader.List(at["approvers"], 1, kMaxKeys, "an object with name and publicKey",
+  reader.List(at["approvers"], 1, kMaxAirlockKeys, "an object with name and publicKey",
               [&](const Field& one) { ReadApprover(one, reader, airlock.approvers); });
   if (airlock.quorum > airlock.approvers.size()) {
     reader.Refuse(at["quorum"], fmt::format("{} is more than there are approvers, of which there are {}: name more, or "
@@ -201,7 +201,7 @@ void ReadWave(const Field& at, SpecReader& reader, std::vector<Wave>& all) {
               [&](const Field& one) { ReadGate(one, reader, wave.gates); });
   const Field selector = at["selector"];
   if (!reader.Object(selector, Need::kRequired)) return;
-  const auto json = ParseJson(selector.value.Minified(), {.max_bytes = kMaxSelector});
+  const auto json = ParseJson(selector.value.Minified(), {.max_bytes = kMaxWaveSelector});
   auto read = json ? kube::LabelSelector::Of(*json) : Fail(Error(json.error()));
   if (!read) return reader.Refuse(selector, read.error().message);
   wave.selector = *std::move(read);
@@ -245,7 +245,7 @@ Result<Airlock> DecodeAirlock(kube::View object) {
       airlock.registry = reader.Text(registry["host"], kHostRule, Need::kRequired);
       airlock.registry_ca = reader.Text(registry["ca"], kCaRule, Need::kOptional);
     }
-    reader.List(spec["signatures"], 1, kMaxKeys, "an object with name, publicKey and repositories",
+    reader.List(spec["signatures"], 1, kMaxAirlockKeys, "an object with name, publicKey and repositories",
                 [&](const Field& one) { ReadSignatory(one, reader, airlock.signatories); });
     ReadApprovals(spec["approvals"], reader, airlock);
     reader.List(spec["waves"], 1, kMaxWaves, "an object with name and selector",
@@ -278,13 +278,13 @@ Result<Release> DecodeRelease(kube::View object) {
   SpecReader reader;
   const Field spec{object["spec"], "spec"};
   if (reader.Object(spec, Need::kRequired)) {
-    release.airlock = reader.Text(spec["airlock"], kNameRule, Need::kRequired);
+    release.airlock = reader.Text(spec["airlock"], kObjectNameRule, Need::kRequired);
     release.channel = reader.Text(spec["channel"], kLabelValueRule, Need::kRequired);
     release.version = reader.Text(spec["version"], kVersionRule, Need::kRequired);
     release.paused = reader.Bool(spec["paused"], false);
     release.aborted = reader.Bool(spec["aborted"], false);
     release.attempt = static_cast<int>(reader.Int(spec["attempt"], 1, kMaxAttempt, 1));
-    reader.List(spec["images"], 1, kMaxImages, "an object with name and ref", [&](const Field& at) {
+    reader.List(spec["images"], 1, kMaxReleaseImages, "an object with name and ref", [&](const Field& at) {
       if (!reader.Object(at, Need::kRequired)) return;
       std::string name = reader.Text(at["name"], kLabelValueRule, Need::kRequired);
       const std::string ref = reader.Text(at["ref"], kImageRefRule, Need::kRequired);
@@ -309,9 +309,9 @@ Result<ReleaseApproval> DecodeReleaseApproval(kube::View object) {
   SpecReader reader;
   const Field spec{object["spec"], "spec"};
   if (reader.Object(spec, Need::kRequired)) {
-    approval.release = reader.Text(spec["release"], kNameRule, Need::kRequired);
+    approval.release = reader.Text(spec["release"], kObjectNameRule, Need::kRequired);
     if (const Field at = spec["envelope"]; reader.Object(at, Need::kRequired)) {
-      auto envelope = crypto::DecodeDsse(at.value.Minified(), kMaxEnvelope);
+      auto envelope = crypto::DecodeDsse(at.value.Minified(), kMaxApprovalEnvelope);
       if (envelope)
         approval.envelope = *std::move(envelope);
       else

@@ -57,7 +57,7 @@ bool IsRequirable(std::string_view key) {
   return IsLocationLabel(key) && IsDomain(key.substr(0, slash)) && IsNameOfLabel(key.substr(slash + 1));
 }
 
-const TextRule kNameRule{HasCharacters<128>, "a name of 1 to 128 characters"};
+const TextRule kDisplayNameRule{HasCharacters<128>, "a name of 1 to 128 characters"};
 const TextRule kProseRule{HasCharacters<512>, "a text of 1 to 512 characters"};
 const TextRule kSinceRule{IsSince, "a year, month or day, like 2022, 2022-11 or 2022-11-30"};
 const TextRule kLocationLabelRule{
@@ -96,8 +96,8 @@ void ReadRequiredLabel(const Field& at, SpecReader& reader, std::vector<HostingP
 
 void ReadSpec(const Field& spec, SpecReader& reader, HostingProfile& profile) {
   if (!reader.Object(spec, Need::kRequired)) return;
-  profile.system = reader.Text(spec["system"], kNameRule, Need::kRequired);
-  profile.provider = reader.Text(spec["provider"], kNameRule, Need::kRequired);
+  profile.system = reader.Text(spec["system"], kDisplayNameRule, Need::kRequired);
+  profile.provider = reader.Text(spec["provider"], kDisplayNameRule, Need::kRequired);
   profile.state = reader.OneOf<State>(
       spec["state"], {{"Live", State::kLive}, {"Opening", State::kOpening}, {"Defunct", State::kDefunct}},
       profile.state);

@@ -33,6 +33,8 @@ inline constexpr kube::Resource kPods{"", "v1", "pods", "Pod", true};
 inline constexpr kube::Resource kNamespaces{"", "v1", "namespaces", "Namespace", false};
 inline constexpr kube::Resource kNetworkPolicies{"networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy", true};
 inline constexpr kube::Resource kDeployments{"apps", "v1", "deployments", "Deployment", true};
+inline constexpr kube::Resource kReplicaSets{"apps", "v1", "replicasets", "ReplicaSet", true};
+inline constexpr kube::Resource kClaims{"", "v1", "persistentvolumeclaims", "PersistentVolumeClaim", true};
 inline constexpr kube::Resource kStatefulSets{"apps", "v1", "statefulsets", "StatefulSet", true};
 inline constexpr kube::Resource kDaemonSets{"apps", "v1", "daemonsets", "DaemonSet", true};
 inline constexpr kube::Resource kJobs{"batch", "v1", "jobs", "Job", true};

@@ -16,7 +16,7 @@ namespace {
 
 using Need = SpecReader::Need;
 
-constexpr std::size_t kMaxZones = 100;
+constexpr std::size_t kMaxPlacementZones = 100;
 constexpr std::size_t kMaxKeys = 20;
 constexpr std::size_t kMaxImages = 50;
 constexpr std::size_t kMaxTemplate = 1024 * 1024;  // of the pod template and of the child's spec, each
@@ -55,8 +55,8 @@ Placement ReadPlacement(const Field& at, SpecReader& reader) {
   using Spread = Placement::Spread;
   placement.spread = reader.OneOf<Spread>(
       at["spread"], {{"Zone", Spread::kZone}, {"Node", Spread::kNode}, {"None", Spread::kNone}}, placement.spread);
-  placement.zones = reader.Texts(at["zones"], 0, kMaxZones, kLabelValueRule);
-  placement.min_zones = static_cast<int>(reader.Int(at["minZones"], 1, kMaxZones, 1));
+  placement.zones = reader.Texts(at["zones"], 0, kMaxPlacementZones, kLabelValueRule);
+  placement.min_zones = static_cast<int>(reader.Int(at["minZones"], 1, kMaxPlacementZones, 1));
   if (!placement.zones.empty() && static_cast<std::size_t>(placement.min_zones) > placement.zones.size()) {
     reader.Refuse(at["minZones"],
                   fmt::format("{} is more than the {} zones that are listed: lower it, or list more zones",

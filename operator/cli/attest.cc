@@ -17,9 +17,9 @@ namespace {
 using crypto::KeyKind;
 using perimeter::HostingClaim;
 
-constexpr std::size_t kShown = 400;
+constexpr std::size_t kShownOfNode = 400;
 
-std::string Shown(std::string_view text) { return "\"" + Printable(text, kShown) + "\""; }
+std::string Shown(std::string_view text) { return "\"" + Printable(text, kShownOfNode) + "\""; }
 
 Error Differs(std::string_view flag, std::string_view given, std::string_view there) {
   return Error::Invalid(
@@ -145,7 +145,7 @@ std::string DescribeAttestation(const crypto::DsseEnvelope& envelope, const std:
     if (region.attestation.authorities.empty()) continue;
     const auto verdict = perimeter::Judge(&made, perimeter::IdentityOf(node), region.attestation, now);
     text += fmt::format("region {}: {}: {}\n", region.meta.key.name, ToString(verdict.attested),
-                        Printable(verdict.message, kShown));
+                        Printable(verdict.message, kShownOfNode));
     if (verdict.holds() && verdict.claim->country != region.country) {
       text +=
           fmt::format("region {}: its country is {}: the node is outside it\n", region.meta.key.name, region.country);

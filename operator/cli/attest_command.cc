@@ -8,6 +8,7 @@
 
 #include "operator/api/names.h"
 #include "operator/cli/attest.h"
+#include "operator/cli/command_result.h"
 #include "operator/cli/signing_key.h"
 #include "src/base/read_file.h"
 #include "src/crypto/key_file.h"
@@ -18,8 +19,6 @@ namespace rempart::cli {
 namespace {
 
 constexpr std::size_t kMaxFrom = 16 * 1024 * 1024;
-
-CommandResult Failed(const Error& error) { return {"", "error: " + error.message + "\n", 1}; }
 
 Result<crypto::Secret> PemOf(const crypto::PrivateKey& key, const KeygenArguments& arguments,
                              const KeygenWorld& world) {

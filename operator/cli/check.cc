@@ -18,7 +18,6 @@
 namespace rempart::cli {
 namespace {
 
-constexpr unsigned kMaxThreads = 8;
 constexpr std::size_t kPartsAtOnce = 16;  // that a thread takes
 
 struct Part {
@@ -46,16 +45,6 @@ std::string WithoutPath(std::string message, const std::string& path) {
 std::string TextOf(const Json& metadata, const char* key) {
   const auto at = metadata.find(key);
   return at != metadata.end() && at->is_string() ? at->get<std::string>() : std::string();
-}
-
-// "chart/templates/web.yaml", which `helm template` writes above each document.
-std::string TemplateOf(std::string_view text) {
-  constexpr std::string_view kSource = "# Source: ";
-  constexpr std::size_t kFirstLines = 256, kLongest = 500;
-  const auto at = text.substr(0, kFirstLines).find(kSource);
-  if (at == text.npos || (at > 0 && text[at - 1] != '\n')) return "";
-  text.remove_prefix(at + kSource.size());
-  return std::string(text.substr(0, std::min(text.find_first_of("\r\n"), kLongest)));
 }
 
 CheckedObject Describe(manifest::Manifest& manifest, const std::string& default_namespace) {
@@ -340,6 +329,15 @@ CheckReport RunCheck(const CheckInput& input) {
 int ExitCode(const CheckReport& report) {
   if (!report.problems.empty()) return 2;
   return report.findings.empty() ? 0 : 1;
+}
+
+std::string TemplateOf(std::string_view text) {
+  constexpr std::string_view kSource = "# Source: ";
+  constexpr std::size_t kFirstLines = 256, kLongest = 500;
+  const auto at = text.substr(0, kFirstLines).find(kSource);
+  if (at == text.npos || (at > 0 && text[at - 1] != '\n')) return "";
+  text.remove_prefix(at + kSource.size());
+  return std::string(text.substr(0, std::min(text.find_first_of("\r\n"), kLongest)));
 }
 
 }  // namespace rempart::cli

@@ -6,6 +6,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "src/base/json.h"
@@ -94,5 +95,10 @@ CheckReport RunCheck(const CheckInput& input);
 // 0: all was judged, and is clean. 1: violations. 2: some input could not be judged, whatever else was found, since
 // neither 0 nor 1 would be the truth about it.
 int ExitCode(const CheckReport& report);
+
+inline constexpr unsigned kMaxThreads = 8;
+
+// The template that Helm names in a document's first lines; "" for none.
+std::string TemplateOf(std::string_view text);
 
 }  // namespace rempart::cli

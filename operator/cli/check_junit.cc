@@ -11,7 +11,7 @@ namespace rempart::cli::formats {
 namespace {
 
 // Text and attributes alike. What XML 1.0 cannot hold even as a reference becomes U+FFFD.
-std::string Escaped(std::string_view raw) {
+std::string XmlText(std::string_view raw) {
   constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
   const std::string text = Clean(raw);
   std::string escaped;
@@ -67,8 +67,8 @@ struct Suite {
     if (const auto n = ++named[case_name]; n > 1) case_name += fmt::format(" ({})", n);
     std::string class_name = name;
     std::ranges::replace(class_name, '.', '_');
-    cases += fmt::format("    <testcase classname=\"{}\" name=\"{}\" file=\"{}\"", Escaped(class_name),
-                         Escaped(case_name), Escaped(name));
+    cases += fmt::format("    <testcase classname=\"{}\" name=\"{}\" file=\"{}\"", XmlText(class_name),
+                         XmlText(case_name), XmlText(name));
     cases += outcome.empty() ? "/>\n" : ">\n      " + outcome + "\n    </testcase>\n";
   }
   std::string Numbers() const {
@@ -76,9 +76,10 @@ struct Suite {
   }
 };
 
-std::string Outcome(const char* element, std::string_view type, std::string_view message, const std::string& where) {
-  return fmt::format("<{0} type=\"{1}\" message=\"{2}\">{3}</{0}>", element, Escaped(type), Escaped(message),
-                     Escaped(where.empty() ? std::string(message) : where + ": " + std::string(message)));
+std::string OutcomeElement(const char* element, std::string_view type, std::string_view message,
+                           const std::string& where) {
+  return fmt::format("<{0} type=\"{1}\" message=\"{2}\">{3}</{0}>", element, XmlText(type), XmlText(message),
+                     XmlText(where.empty() ? std::string(message) : where + ": " + std::string(message)));
 }
 
 }  // namespace
@@ -105,20 +106,20 @@ std::string Junit(const CheckReport& report) {
     Suite& suite = suites[object.file];
     ++suite.failures;
     suite.Add(object.Label() + " " + finding.rule + (finding.field.empty() ? "" : " " + finding.field),
-              Outcome("failure", finding.rule, Text(finding), Location(report, object.file, finding.line)));
+              OutcomeElement("failure", finding.rule, Text(finding), Location(report, object.file, finding.line)));
   }
   for (const CheckProblem& problem : report.problems) {
     Suite& suite = problem.file < report.files.size() ? suites[problem.file] : suites.back();
     ++suite.errors;
     suite.Add(problem.document > 0 ? fmt::format("document {}", problem.document) : std::string("file"),
-              Outcome("error", "problem", problem.message, Location(report, problem.file, problem.line)));
+              OutcomeElement("error", "problem", problem.message, Location(report, problem.file, problem.line)));
   }
 
   Suite all;
   std::string text;
   for (const Suite& suite : suites) {
     if (suite.tests == 0) continue;
-    text += fmt::format("  <testsuite name=\"{}\" {} skipped=\"{}\">\n{}  </testsuite>\n", Escaped(suite.name),
+    text += fmt::format("  <testsuite name=\"{}\" {} skipped=\"{}\">\n{}  </testsuite>\n", XmlText(suite.name),
                         suite.Numbers(), suite.skipped, suite.cases);
     all.tests += suite.tests;
     all.failures += suite.failures;

@@ -13,11 +13,11 @@
 namespace rempart::cli::formats {
 namespace {
 
-constexpr std::size_t kMaxText = 4000;
-constexpr std::size_t kValues = 4, kObjects = 5;  // that are named of a cause
+constexpr std::size_t kMaxCell = 4000;
+constexpr std::size_t kValues = 4, kObjectsNamed = 5;  // that are named of a cause
 constexpr std::size_t kIndent = 8;
 
-std::string OneLine(std::string_view text) { return Printable(text, kMaxText); }
+std::string OneLine(std::string_view text) { return Printable(text, kMaxCell); }
 
 // "a, b and 3 more".
 std::string Some(const std::vector<std::string>& names, std::size_t most) {
@@ -28,7 +28,7 @@ std::string Some(const std::vector<std::string>& names, std::size_t most) {
 }
 
 // "web/templates/deployment.yaml" where Helm says so; else the file and its line.
-std::string Place(const CheckReport& report, const CheckedObject& object, int line) {
+std::string PlaceText(const CheckReport& report, const CheckedObject& object, int line) {
   const std::string where = Location(report, object.file, line);
   return object.source.empty() ? where : where + ", " + object.source;
 }
@@ -51,10 +51,10 @@ std::string Causes(const CheckReport& report, const CheckOutput& output) {
       const Finding& finding = report.findings[i];
       const CheckedObject& object = report.objects[finding.object];
       if (!named.insert(finding.object).second) continue;
-      const std::string place = Place(report, object, finding.line);
+      const std::string place = PlaceText(report, object, finding.line);
       objects.push_back(object.Label() + (place.empty() ? "" : " (" + place + ")"));
     }
-    text += Wrapped(gap + "in      ", OneLine(Some(objects, kObjects)), kIndent + 8, width);
+    text += Wrapped(gap + "in      ", OneLine(Some(objects, kObjectsNamed)), kIndent + 8, width);
     text += '\n';
   }
   return text;
@@ -70,7 +70,7 @@ std::string Findings(const CheckReport& report, const CheckOutput& output) {
   rows.push_back(Row{"LOCATION", "OBJECT", "RULE", "MESSAGE"});
   for (const Finding& finding : report.findings) {
     const CheckedObject& object = report.objects[finding.object];
-    rows.push_back(Row{OneLine(Place(report, object, finding.line)), OneLine(object.Label()), OneLine(finding.rule),
+    rows.push_back(Row{OneLine(PlaceText(report, object, finding.line)), OneLine(object.Label()), OneLine(finding.rule),
                        OneLine(Text(finding))});
   }
   std::array<std::size_t, kAligned> widths{};

@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "src/base/result.h"
+
 namespace rempart::cli {
 
 struct CommandResult {
@@ -13,5 +15,7 @@ struct CommandResult {
 
 // What was given, or what the cluster answers, cannot be used.
 inline CommandResult Unusable(const std::string& why) { return {"", "error: " + why + "\n", 2}; }
+
+inline CommandResult Failed(const Error& error) { return {"", "error: " + error.message + "\n", 1}; }
 
 }  // namespace rempart::cli

@@ -91,7 +91,7 @@ const CLI::App* SubcommandOf(const CLI::App* app, const std::string& name) {
   return subs.empty() ? nullptr : subs.front();
 }
 
-Place Walk(const CLI::App& app, const std::vector<std::string>& words) {
+Place PlaceAfter(const CLI::App& app, const std::vector<std::string>& words) {
   Place place{.app = &app};
   for (std::size_t i = 0; i + 1 < words.size(); ++i) {
     const std::string& word = words[i];
@@ -167,7 +167,7 @@ void AddArguments(const Place& place, const CompletionNames& names, Answer& answ
 
 Answer AnswerTo(const CLI::App& app, std::vector<std::string> words, const CompletionNames& names) {
   if (words.empty()) words.emplace_back();
-  const Place place = Walk(app, words);
+  const Place place = PlaceAfter(app, words);
   std::string typed = words.back();
   Answer answer;
   if (place.value_of != nullptr) {

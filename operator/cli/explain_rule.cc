@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "operator/cli/rules.h"
 #include "operator/rules/cel.h"
 #include "operator/rules/message.h"
 #include "operator/rules/pod_security.h"
@@ -18,8 +19,7 @@ namespace {
 
 using Language = api::RegionRules::Language;
 
-constexpr char kOperator[] = "<operator>";  // nobody's name
-constexpr std::size_t kLabel = 12;          // columns before what a line says
+constexpr std::size_t kLabel = 12;  // columns before what a line says
 
 // What the rules of each hundred are for.
 struct Purpose {

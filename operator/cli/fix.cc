@@ -13,6 +13,7 @@
 #include "operator/cli/judged_objects.h"
 #include "operator/rules/pod_security.h"
 #include "operator/rules/rule.h"
+#include "src/base/json_members.h"
 #include "src/manifest/write_yaml.h"
 
 namespace rempart::cli {
@@ -21,19 +22,6 @@ namespace {
 constexpr int kRounds = 4;  // one change may be against another rule
 constexpr char kOldIngressClass[] = "kubernetes.io/ingress.class";
 constexpr char kEnforcedLevel[] = "pod-security.kubernetes.io/enforce";
-
-const Json& At(const Json& value, std::initializer_list<const char*> path) {
-  static const Json kNothing;
-  const Json* at = &value;
-  for (const char* key : path) {
-    const auto member = at->is_object() ? at->find(key) : at->end();
-    if (!at->is_object() || member == at->end()) return kNothing;
-    at = &*member;
-  }
-  return *at;
-}
-
-std::string TextOf(const Json& value) { return value.is_string() ? value.get<std::string>() : std::string(); }
 
 // The cluster's default where the region takes it, else its first.
 std::string Choose(const std::vector<std::string>& allowed, const std::string& usual) {
@@ -99,21 +87,21 @@ class Fixer {
     if (!rules_.images || rules_.images->registries.empty()) return;
     std::vector<std::pair<std::string, std::string>> named;  // by field
     const auto look = [&](const std::string& field, const Json& text) {
-      if (const std::string image = ImageIn(TextOf(text)); !image.empty()) named.emplace_back(field, image);
+      if (const std::string image = ImageIn(TextOrEmpty(text)); !image.empty()) named.emplace_back(field, image);
     };
     (void)ForEachJudged(fixed_.object, [&](const std::string& prefix, const Json& part) {
-      if (At(part, {"kind"}) != "Pod") return;
-      const Json& containers = At(part, {"spec", "containers"});
+      if (ValueAt(part, {"kind"}) != "Pod") return;
+      const Json& containers = ValueAt(part, {"spec", "containers"});
       for (std::size_t i = 0; containers.is_array() && i < containers.size(); ++i) {
         const std::string container = FieldInManifest(prefix, fmt::format("spec.containers[{}]", i));
         for (const char* list : {"command", "args"}) {
-          const Json& words = At(containers[i], {list});
+          const Json& words = ValueAt(containers[i], {list});
           for (std::size_t j = 0; words.is_array() && j < words.size(); ++j)
             look(fmt::format("{}.{}[{}]", container, list, j), words[j]);
         }
-        const Json& variables = At(containers[i], {"env"});
+        const Json& variables = ValueAt(containers[i], {"env"});
         for (std::size_t j = 0; variables.is_array() && j < variables.size(); ++j)
-          look(fmt::format("{}.env[{}].value", container, j), At(variables[j], {"value"}));
+          look(fmt::format("{}.env[{}].value", container, j), ValueAt(variables[j], {"value"}));
       }
     });
     for (auto& [field, image] : named) {
@@ -217,15 +205,16 @@ class Fixer {
   // policies add up.
   void NarrowEgress(const Found& found, const std::string& field) {
     const auto pointer = PointerOf(field);
-    if (!pointer || !fixed_.object.contains(*pointer) || !At(PartOf(found), {"specs"}).is_null()) return;
-    const Json& to = At(fixed_.object.at(*pointer), {"to"});
-    if (At(fixed_.object, {"apiVersion"}) == "networking.k8s.io/v1" && (!to.is_array() || to.empty())) TakeOut(field);
+    if (!pointer || !fixed_.object.contains(*pointer) || !ValueAt(PartOf(found), {"specs"}).is_null()) return;
+    const Json& to = ValueAt(fixed_.object.at(*pointer), {"to"});
+    if (ValueAt(fixed_.object, {"apiVersion"}) == "networking.k8s.io/v1" && (!to.is_array() || to.empty()))
+      TakeOut(field);
   }
 
   void MendImage(const std::string& field) {
     const auto pointer = PointerOf(field);
     if (!rules_.images || !pointer || !fixed_.object.contains(*pointer)) return;
-    const std::string now = TextOf(fixed_.object.at(*pointer));
+    const std::string now = TextOrEmpty(fixed_.object.at(*pointer));
     if (now.empty()) return;
     const Image image = images_.Of(now, *rules_.images);
     if (!image.problem.empty()) why_[field] = image.problem;
@@ -234,7 +223,7 @@ class Fixer {
 
   // A selector that names another region is meant so by somebody.
   void MendSelector(const Found& found) {
-    const Json& selector = At(PartOf(found), {"spec", "nodeSelector"});
+    const Json& selector = ValueAt(PartOf(found), {"spec", "nodeSelector"});
     if (selector.is_object() && selector.contains(api::kNodeRegionLabel)) return;
     Set(FieldInManifest(found.prefix, "spec.nodeSelector") + "[\"" + std::string(api::kNodeRegionLabel) + "\"]",
         by_.region->meta.key.name);
@@ -246,14 +235,14 @@ class Fixer {
     bool is_root = false;  // and not only unknown
   };
   User UserOf(const Json& pod, const Json& container) {
-    const Json &own = At(container, {"securityContext", "runAsUser"}),
-               &of_pod = At(pod, {"spec", "securityContext", "runAsUser"});
+    const Json &own = ValueAt(container, {"securityContext", "runAsUser"}),
+               &of_pod = ValueAt(pod, {"spec", "securityContext", "runAsUser"});
     const Json& user = own.is_null() ? of_pod : own;
     if (user.is_number_integer())
       return user.get<std::int64_t>() != 0
                  ? User{}
                  : User{"runs as root by its runAsUser: name another user that it works as", true};
-    const std::string image = TextOf(At(container, {"image"}));
+    const std::string image = TextOrEmpty(ValueAt(container, {"image"}));
     if (!rules_.images || image.empty())
       return {"whether it runs as root is not known: say runAsUser, and runAsNonRoot"};
     switch (images_.Of(image, *rules_.images).user) {
@@ -284,8 +273,8 @@ class Fixer {
     if (in_context == its.npos || !container_at || !pod.contains(*container_at)) return;
     const Json& container = pod.at(*container_at);
     // The server refuses these beside each other.
-    const Json& added = At(container, {"securityContext", "capabilities", "add"});
-    const bool is_mighty = At(container, {"securityContext", "privileged"}) == Json(true) ||
+    const Json& added = ValueAt(container, {"securityContext", "capabilities", "add"});
+    const bool is_mighty = ValueAt(container, {"securityContext", "privileged"}) == Json(true) ||
                            (added.is_array() && std::ranges::any_of(added, [](const Json& one) {
                               return one == "SYS_ADMIN" || one == "CAP_SYS_ADMIN" || one == "ALL";
                             }));
@@ -301,13 +290,13 @@ class Fixer {
   }
 
   void MendUser(const Found& found, const Json& pod, const std::string& field) {
-    if (At(pod, {"spec", "securityContext", "runAsNonRoot"}).is_boolean()) return;  // somebody said no
+    if (ValueAt(pod, {"spec", "securityContext", "runAsNonRoot"}).is_boolean()) return;  // somebody said no
     std::string why;
     std::vector<std::string> fine;  // containers that may say so themselves
     for (const char* list : {"initContainers", "containers"}) {
-      const Json& containers = At(pod, {"spec", list});
+      const Json& containers = ValueAt(pod, {"spec", list});
       for (std::size_t i = 0; containers.is_array() && i < containers.size(); ++i) {
-        if (!At(containers[i], {"securityContext", "runAsNonRoot"}).is_null()) continue;
+        if (!ValueAt(containers[i], {"securityContext", "runAsNonRoot"}).is_null()) continue;
         const std::string its = UserOf(pod, containers[i]).why;
         if (its.empty()) {
           fine.push_back(

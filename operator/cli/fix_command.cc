@@ -12,6 +12,7 @@
 #include <thread>
 #include <utility>
 
+#include "operator/cli/check.h"
 #include "operator/cli/fix.h"
 #include "operator/cli/judged_objects.h"
 #include "operator/cli/jurisdiction.h"
@@ -27,10 +28,9 @@
 namespace rempart::cli {
 namespace {
 
-constexpr std::size_t kMaxLock = 4 * 1024 * 1024, kMaxValues = 4 * 1024 * 1024;
-constexpr std::size_t kShown = 300;
-constexpr unsigned kMaxThreads = 8;
-constexpr std::size_t kPartsAtOnce = 4;
+constexpr std::size_t kMaxLockFile = 4 * 1024 * 1024, kMaxValues = 4 * 1024 * 1024;
+constexpr std::size_t kNoteBytes = 300;
+constexpr std::size_t kFixPartsAtOnce = 4;
 
 // What became of one object.
 struct Outcome {
@@ -40,7 +40,7 @@ struct Outcome {
 };
 
 // One document, and its text as it will be written.
-struct Part {
+struct FixPart {
   std::size_t file = 0, begin = 0, size = 0;  // in the file's normalized text
   manifest::DocumentText text;
   std::optional<std::string> written;  // none: as it was
@@ -60,20 +60,12 @@ struct File {
   std::string added;                 // behind all its documents
 };
 
-std::string TemplateOf(std::string_view text) {
-  constexpr std::string_view kSource = "# Source: ";
-  const auto at = text.substr(0, 256).find(kSource);
-  if (at == text.npos) return "";
-  text.remove_prefix(at + kSource.size());
-  return Printable(text.substr(0, text.find_first_of("\r\n")), kShown);
-}
-
 class Run {
  public:
   Run(Jurisdiction& regions, ImageBook& images) : regions_(regions), images_(images) {}
 
-  void Expect(const std::vector<Part>& parts) {
-    for (const Part& part : parts) {
+  void Expect(const std::vector<FixPart>& parts) {
+    for (const FixPart& part : parts) {
       if (!part.text.text.contains("Namespace")) continue;
       for (const manifest::Manifest& manifest : manifest::ReadDocument(part.text).objects) {
         const Json& object = manifest.object;
@@ -84,11 +76,11 @@ class Run {
     }
   }
 
-  void Mend(Part& part) {
+  void Mend(FixPart& part) {
     manifest::Manifests manifests = manifest::ReadDocument(part.text);
     for (const auto& problem : manifests.problems)
       part.problems.push_back(fmt::format("{}: {}", problem.line, problem.message));
-    const std::string source = TemplateOf(part.text.text);
+    const std::string source = Printable(TemplateOf(part.text.text), kNoteBytes);
     std::vector<std::pair<std::string, Json>> mended;  // by their place in the document
     bool several = false;
     for (manifest::Manifest& manifest : manifests.objects) {
@@ -122,7 +114,7 @@ class Run {
 
  private:
   // The object as it is to be; nothing where it stays as it is.
-  std::optional<Json> MendObject(manifest::Manifest& manifest, const std::string& source, Part& part) {
+  std::optional<Json> MendObject(manifest::Manifest& manifest, const std::string& source, FixPart& part) {
     Json& object = manifest.object;
     const std::string api_version = object["apiVersion"].get<std::string>(), kind = object["kind"].get<std::string>();
     const Json given = object;
@@ -161,15 +153,15 @@ class Run {
   ImageBook& images_;
 };
 
-void MendAll(std::vector<Part>& parts, Run& run) {
+void MendAll(std::vector<FixPart>& parts, Run& run) {
   std::atomic<std::size_t> next = 0;
   const auto work = [&] {
-    for (std::size_t begin = 0; (begin = next.fetch_add(kPartsAtOnce)) < parts.size();)
-      for (std::size_t i = begin; i < std::min(begin + kPartsAtOnce, parts.size()); ++i) run.Mend(parts[i]);
+    for (std::size_t begin = 0; (begin = next.fetch_add(kFixPartsAtOnce)) < parts.size();)
+      for (std::size_t i = begin; i < std::min(begin + kFixPartsAtOnce, parts.size()); ++i) run.Mend(parts[i]);
   };
   const std::size_t processors = std::clamp(std::thread::hardware_concurrency(), 1U, kMaxThreads);
   std::vector<std::jthread> helpers;  // joined at the end of this function
-  for (std::size_t i = 1; i < std::min(parts.size() / kPartsAtOnce + 1, processors); ++i) helpers.emplace_back(work);
+  for (std::size_t i = 1; i < std::min(parts.size() / kFixPartsAtOnce + 1, processors); ++i) helpers.emplace_back(work);
   work();
 }
 
@@ -179,11 +171,11 @@ bool IsJson(const File& file) {
 }
 
 // Policies for those whom the default-deny would cut off, one a Service, behind the file that asks for them.
-void AddPolicies(std::vector<Part>& parts, const Jurisdiction& regions, bool in_place, std::vector<File>& files,
+void AddPolicies(std::vector<FixPart>& parts, const Jurisdiction& regions, bool in_place, std::vector<File>& files,
                  std::vector<Outcome>& outcomes) {
   InboundTraffic traffic;
   std::vector<std::pair<std::size_t, bool>> objects;  // the file, and whether the namespace is written
-  for (const Part& part : parts)
+  for (const FixPart& part : parts)
     for (const auto& [ns, states_namespace, object] : part.traffic) {
       traffic.Add(objects.size(), ns, object);
       objects.emplace_back(part.file, states_namespace);
@@ -223,11 +215,11 @@ void AddPolicies(std::vector<Part>& parts, const Jurisdiction& regions, bool in_
   }
 }
 
-std::string TextOf(const File& file, const std::vector<Part>& parts, std::size_t number) {
+std::string TextOf(const File& file, const std::vector<FixPart>& parts, std::size_t number) {
   std::string text;
   std::size_t at = 0;
   bool changed = !file.added.empty();
-  for (const Part& part : parts) {
+  for (const FixPart& part : parts) {
     if (part.file != number || !part.written) continue;
     changed = true;
     text.append(file.text, at, part.begin - at).append(*part.written);
@@ -298,7 +290,7 @@ std::string Told(const std::vector<Outcome>& outcomes, const Json& values, const
   }
   std::string text = changed == 0 ? "nothing to change\n" : fmt::format("changed {} objects:\n", changed);
   for (const auto& [name, kind] : kinds)
-    text += Wrapped(fmt::format("  {} {}: ", kind.count, name), Printable(kind.first, kShown), 4, page.width);
+    text += Wrapped(fmt::format("  {} {}: ", kind.count, name), Printable(kind.first, kNoteBytes), 4, page.width);
   if (left > 0) text += fmt::format("for a person to decide: {}\n", left) + decisions;
   return text;
 }
@@ -371,7 +363,7 @@ CommandResult Fix(const FixArguments& arguments, const FixWorld& world) {
   if (!values) return Unusable("--values " + values.error().message);
   ImageBook images(*std::move(settings));
   if (!arguments.lock_file.empty()) {
-    auto content = ReadFile(arguments.lock_file, kMaxLock);
+    auto content = ReadFile(arguments.lock_file, kMaxLockFile);
     if (!content) return Unusable("--lock: " + content.error().message);
     if (const auto added = images.AddLock(*std::move(content), arguments.lock_file); !added)
       return Unusable("--lock " + added.error().message);
@@ -383,7 +375,7 @@ CommandResult Fix(const FixArguments& arguments, const FixWorld& world) {
   auto read = manifest::ReadManifestFiles(paths, world.check.read_stdin);
   std::vector<File> files;
   files.reserve(read.size());  // the parts have views into their texts
-  std::vector<Part> parts;
+  std::vector<FixPart> parts;
   CommandResult result;
   for (auto& [name, content] : read) {
     if (!content) return Unusable(content.error().message);
@@ -398,7 +390,7 @@ CommandResult Fix(const FixArguments& arguments, const FixWorld& world) {
     file.text = *std::move(content);
     manifest::NormalizeText(file.text);
     for (const manifest::DocumentText& text : manifest::SplitDocuments(file.text)) {
-      Part& part = parts.emplace_back();
+      FixPart& part = parts.emplace_back();
       part.file = files.size() - 1;
       part.begin = static_cast<std::size_t>(text.text.data() - file.text.data());
       part.size = text.text.size();
@@ -410,7 +402,7 @@ CommandResult Fix(const FixArguments& arguments, const FixWorld& world) {
   run.Expect(parts);
   MendAll(parts, run);
   std::vector<Outcome> outcomes;
-  for (Part& part : parts) {
+  for (FixPart& part : parts) {
     for (const std::string& problem : part.problems) {
       const std::string& name = files[part.file].name;
       result.error += Wrapped("error: ", (name == "-" ? "stdin" : name) + ":" + Printable(problem, 2000), 2,

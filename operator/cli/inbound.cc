@@ -6,22 +6,11 @@
 #include <set>
 #include <utility>
 
+#include "operator/cli/known_kinds.h"
+#include "src/base/json_members.h"
+
 namespace rempart::cli {
 namespace {
-
-const Json& At(const Json& value, std::initializer_list<const char*> path) {
-  static const Json kNothing;
-  const Json* at = &value;
-  for (const char* key : path) {
-    if (!at->is_object()) return kNothing;
-    const auto member = at->find(key);
-    if (member == at->end()) return kNothing;
-    at = &*member;
-  }
-  return *at;
-}
-
-std::string TextOf(const Json& value) { return value.is_string() ? value.get<std::string>() : std::string(); }
 
 template <class Each>
 void ForEach(const Json& list, const Each& each) {
@@ -29,24 +18,19 @@ void ForEach(const Json& list, const Each& each) {
     for (const Json& one : list) each(one);
 }
 
-std::string_view GroupOf(std::string_view api_version) {
-  const auto slash = api_version.find('/');
-  return slash == api_version.npos ? std::string_view() : api_version.substr(0, slash);
-}
-
 constexpr char kController[] = "the ingress controller", kGateway[] = "the gateway";
 constexpr std::string_view kRoutes = "gateway.networking.k8s.io";
 
 // Whether the policy lets in who is not in its namespace.
 bool LetsOthersIn(const Json& spec) {
-  const Json& types = At(spec, {"policyTypes"});
+  const Json& types = ValueAt(spec, {"policyTypes"});
   if (types.is_array() && std::ranges::find(types, Json("Ingress")) == types.end()) return false;
   bool lets = false;
-  ForEach(At(spec, {"ingress"}), [&](const Json& rule) {
-    const Json& from = At(rule, {"from"});
+  ForEach(ValueAt(spec, {"ingress"}), [&](const Json& rule) {
+    const Json& from = ValueAt(rule, {"from"});
     lets = lets || !from.is_array() || from.empty();
     ForEach(from, [&](const Json& peer) {
-      lets = lets || !At(peer, {"namespaceSelector"}).is_null() || !At(peer, {"ipBlock"}).is_null();
+      lets = lets || !ValueAt(peer, {"namespaceSelector"}).is_null() || !ValueAt(peer, {"ipBlock"}).is_null();
     });
   });
   return lets;
@@ -58,9 +42,9 @@ bool IsAbout(const Json& selector, const kube::Labels& labels) {
   if (const auto read = kube::LabelSelector::Of(selector.is_null() ? Json::object() : selector);
       read && read->Matches(labels))
     return true;
-  const Json& wanted = At(selector, {"matchLabels"});
+  const Json& wanted = ValueAt(selector, {"matchLabels"});
   return !labels.empty() && wanted.is_object() && std::ranges::all_of(labels, [&](const auto& label) {
-    return TextOf(At(wanted, {label.first.c_str()})) == label.second;
+    return TextOrEmpty(ValueAt(wanted, {label.first.c_str()})) == label.second;
   });
 }
 
@@ -78,57 +62,59 @@ bool InboundTraffic::IsAbout(std::string_view api_version, std::string_view kind
 
 void InboundTraffic::AddIngress(std::size_t object, const std::string& ns, const std::string& what, const Json& spec) {
   const auto add = [&](const Json& backend) {
-    const std::string service = TextOf(At(backend, {"service", "name"}));
+    const std::string service = TextOrEmpty(ValueAt(backend, {"service", "name"}));
     if (service.empty()) return;
-    const Json &number = At(backend, {"service", "port", "number"}), &name = At(backend, {"service", "port", "name"});
+    const Json &number = ValueAt(backend, {"service", "port", "number"}),
+               &name = ValueAt(backend, {"service", "port", "name"});
     senders_.push_back({object, ns, what, service, kController, number.is_null() ? name : number});
   };
-  add(At(spec, {"defaultBackend"}));
-  ForEach(At(spec, {"rules"}), [&](const Json& rule) {
-    ForEach(At(rule, {"http", "paths"}), [&](const Json& path) { add(At(path, {"backend"})); });
+  add(ValueAt(spec, {"defaultBackend"}));
+  ForEach(ValueAt(spec, {"rules"}), [&](const Json& rule) {
+    ForEach(ValueAt(rule, {"http", "paths"}), [&](const Json& path) { add(ValueAt(path, {"backend"})); });
   });
 }
 
 void InboundTraffic::AddWebhook(std::size_t object, const std::string& what, const Json& client_config) {
-  const Json& service = At(client_config, {"service"});
-  const std::string name = TextOf(At(service, {"name"}));
+  const Json& service = ValueAt(client_config, {"service"});
+  const std::string name = TextOrEmpty(ValueAt(service, {"name"}));
   if (name.empty()) return;
-  const Json& port = At(service, {"port"});
-  senders_.push_back(
-      {object, TextOf(At(service, {"namespace"})), what, name, "the API server", port.is_null() ? Json(443) : port});
+  const Json& port = ValueAt(service, {"port"});
+  senders_.push_back({object, TextOrEmpty(ValueAt(service, {"namespace"})), what, name, "the API server",
+                      port.is_null() ? Json(443) : port});
 }
 
 void InboundTraffic::Add(std::size_t object, const std::string& ns, const Json& manifest) {
-  const std::string kind = TextOf(At(manifest, {"kind"})), name = TextOf(At(manifest, {"metadata", "name"}));
-  const Json& spec = At(manifest, {"spec"});
+  const std::string kind = TextOrEmpty(ValueAt(manifest, {"kind"})),
+                    name = TextOrEmpty(ValueAt(manifest, {"metadata", "name"}));
+  const Json& spec = ValueAt(manifest, {"spec"});
   const std::string what = kind + " " + name;
   if (kind == "Service") {
     Service& service = services_[{ns, name}];
-    if (const Json& selector = At(spec, {"selector"}); selector.is_object())
-      for (const auto& [key, value] : selector.items()) service.selector[key] = TextOf(value);
-    service.ports = At(spec, {"ports"});
-    const std::string type = TextOf(At(spec, {"type"}));
+    if (const Json& selector = ValueAt(spec, {"selector"}); selector.is_object())
+      for (const auto& [key, value] : selector.items()) service.selector[key] = TextOrEmpty(value);
+    service.ports = ValueAt(spec, {"ports"});
+    const std::string type = TextOrEmpty(ValueAt(spec, {"type"}));
     if (type == "LoadBalancer" || type == "NodePort")
       senders_.push_back({object, ns, what, name, "whoever calls from outside the cluster", nullptr});
   } else if (kind == "Ingress") {
     AddIngress(object, ns, what, spec);
   } else if (kind == "NetworkPolicy") {
-    if (LetsOthersIn(spec)) policies_.push_back({ns, At(spec, {"podSelector"})});
+    if (LetsOthersIn(spec)) policies_.push_back({ns, ValueAt(spec, {"podSelector"})});
   } else if (kind.ends_with("Route")) {
-    ForEach(At(spec, {"rules"}), [&](const Json& rule) {
-      ForEach(At(rule, {"backendRefs"}), [&](const Json& backend) {
-        const std::string other = TextOf(At(backend, {"namespace"}));
-        if (const std::string service = TextOf(At(backend, {"name"})); !service.empty())
-          senders_.push_back({object, other.empty() ? ns : other, what, service, kGateway, At(backend, {"port"})});
+    ForEach(ValueAt(spec, {"rules"}), [&](const Json& rule) {
+      ForEach(ValueAt(rule, {"backendRefs"}), [&](const Json& backend) {
+        const std::string other = TextOrEmpty(ValueAt(backend, {"namespace"}));
+        if (const std::string service = TextOrEmpty(ValueAt(backend, {"name"})); !service.empty())
+          senders_.push_back({object, other.empty() ? ns : other, what, service, kGateway, ValueAt(backend, {"port"})});
       });
     });
   } else if (kind == "CustomResourceDefinition") {
-    AddWebhook(object, what, At(spec, {"conversion", "webhook", "clientConfig"}));
+    AddWebhook(object, what, ValueAt(spec, {"conversion", "webhook", "clientConfig"}));
   } else if (kind == "APIService") {
     AddWebhook(object, what, spec);
   } else {
-    ForEach(At(manifest, {"webhooks"}),
-            [&](const Json& webhook) { AddWebhook(object, what, At(webhook, {"clientConfig"})); });
+    ForEach(ValueAt(manifest, {"webhooks"}),
+            [&](const Json& webhook) { AddWebhook(object, what, ValueAt(webhook, {"clientConfig"})); });
   }
 }
 
@@ -141,9 +127,9 @@ std::vector<Inbound> InboundTraffic::CutOff() const {
     if (service != services_.end()) {
       inbound.selector = service->second.selector;
       ForEach(service->second.ports, [&](const Json& port) {
-        const Json &number = At(port, {"port"}), &target = At(port, {"targetPort"});
-        if (!sender.port.is_null() && sender.port != number && sender.port != At(port, {"name"})) return;
-        const std::string protocol = TextOf(At(port, {"protocol"}));
+        const Json &number = ValueAt(port, {"port"}), &target = ValueAt(port, {"targetPort"});
+        if (!sender.port.is_null() && sender.port != number && sender.port != ValueAt(port, {"name"})) return;
+        const std::string protocol = TextOrEmpty(ValueAt(port, {"protocol"}));
         Inbound::Port its{protocol.empty() ? "TCP" : protocol, target.is_null() ? number : target};
         if (std::ranges::find(inbound.ports, its) == inbound.ports.end()) inbound.ports.push_back(std::move(its));
       });

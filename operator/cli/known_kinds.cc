@@ -13,7 +13,7 @@
 namespace rempart::cli {
 namespace {
 
-constexpr std::size_t kShown = 100;
+constexpr std::size_t kShownOfKind = 100;
 
 struct Group {
   std::string_view name, version;  // the one to write
@@ -94,7 +94,7 @@ std::optional<std::string> Meant(std::string_view kind, const std::vector<std::s
   return std::string(known[static_cast<std::size_t>(std::ranges::find(low, *near) - low.begin())]);
 }
 
-const Group* GroupOf(std::string_view kind) {
+const Group* GroupWithKind(std::string_view kind) {
   const auto has = [&](const Group& group) { return std::ranges::find(group.kinds, kind) != group.kinds.end(); };
   const auto found = std::ranges::find_if(Groups(), has);
   return found == Groups().end() ? nullptr : &*found;
@@ -128,15 +128,16 @@ std::string WhyNoKind(std::string_view api_version, std::string_view kind) {
   const std::string_view group = GroupIn(api_version);
   const auto known = std::ranges::find(Groups(), group, &Group::name);
   const auto no_kind = [&](const std::string& meant) {
-    return fmt::format("{} has no kind {}{}", Printable(api_version, kShown), Printable(kind, kShown), meant);
+    return fmt::format("{} has no kind {}{}", Printable(api_version, kShownOfKind), Printable(kind, kShownOfKind),
+                       meant);
   };
   if (known != Groups().end()) {
     if (group.empty() && api_version != "v1") {
       return fmt::format("there is no apiVersion {}: write v1, or a group and its version, like apps/v1",
-                         Printable(api_version, kShown));
+                         Printable(api_version, kShownOfKind));
     }
     if (std::ranges::find(known->kinds, kind) != known->kinds.end() || kind.ends_with("List")) return "";
-    if (const auto* its = GroupOf(kind)) return no_kind(fmt::format(": {} is in {}", kind, its->version));
+    if (const auto* its = GroupWithKind(kind)) return no_kind(fmt::format(": {} is in {}", kind, its->version));
     if (const auto meant = Meant(kind, known->kinds)) return no_kind(": did you mean " + *meant + "?");
     return known->closed ? no_kind(fmt::format(": there are {}", fmt::join(known->kinds, ", "))) : "";
   }
@@ -145,17 +146,17 @@ std::string WhyNoKind(std::string_view api_version, std::string_view kind) {
     for (const Group& one : Groups())
       if (!one.name.empty()) names.emplace_back(one.name);
     std::string meant;
-    if (const auto* its = GroupOf(kind)) {
+    if (const auto* its = GroupWithKind(kind)) {
       meant = fmt::format(": {} is in {}", kind, its->version);
     } else if (const auto near = Nearest(std::string(group), names)) {
       meant = ": did you mean " + *near + "?";
     }
-    return fmt::format("there is no group of APIs {}{}", Printable(group, kShown), meant);
+    return fmt::format("there is no group of APIs {}{}", Printable(group, kShownOfKind), meant);
   }
   for (const Group& one : Groups()) {  // "networking.k8s.oi"
     if (!one.name.contains('.') || std::ranges::find(one.kinds, kind) == one.kinds.end()) continue;
     if (Nearest(std::string(group), {std::string(one.name)}) && group.substr(0, 4) == one.name.substr(0, 4))
-      return fmt::format("there is no group of APIs {}: did you mean {}?", Printable(group, kShown), one.version);
+      return fmt::format("there is no group of APIs {}: did you mean {}?", Printable(group, kShownOfKind), one.version);
   }
   const std::string lower = Lower(kind);
   for (const rules::Kind& one : rules::Kinds())

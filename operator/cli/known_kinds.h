@@ -21,4 +21,9 @@ std::string_view HowToRender(std::string_view api_version, std::string_view kind
 // is a manifest.
 std::string_view HowToBuild(std::string_view file_name);
 
+inline std::string_view GroupOf(std::string_view api_version) {
+  const auto slash = api_version.find('/');
+  return slash == api_version.npos ? std::string_view() : api_version.substr(0, slash);
+}
+
 }  // namespace rempart::cli

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/base/json_members.h"
 #include "src/base/nearest.h"
 #include "src/base/printable.h"
 #include "src/manifest/yaml.h"
@@ -11,28 +12,22 @@
 namespace rempart::cli {
 namespace {
 
-constexpr std::size_t kShown = 100;
-
-const Json* Member(const Json& of, const char* key) {
-  if (!of.is_object()) return nullptr;
-  const auto at = of.find(key);
-  return at == of.end() ? nullptr : &*at;
-}
+constexpr std::size_t kShownOfField = 100;
 
 bool LeavesOpen(const Json& schema) {
-  const Json* preserves = Member(schema, "x-kubernetes-preserve-unknown-fields");
+  const Json* preserves = FindMember(schema, "x-kubernetes-preserve-unknown-fields");
   return preserves != nullptr && *preserves == true;
 }
 
 std::optional<UnknownField> Find(const Json& value, const Json& schema, const std::string& path) {
   if (value.is_array()) {
-    const Json* items = Member(schema, "items");
+    const Json* items = FindMember(schema, "items");
     if (items == nullptr) return std::nullopt;
     for (std::size_t i = 0; i < value.size(); ++i)
       if (auto unknown = Find(value[i], *items, fmt::format("{}[{}]", path, i))) return unknown;
     return std::nullopt;
   }
-  const Json* known = Member(schema, "properties");
+  const Json* known = FindMember(schema, "properties");
   if (!value.is_object() || known == nullptr) return std::nullopt;  // any members, or none of its own
   for (const auto& [key, member] : value.items()) {
     if (path.empty() && (key == "metadata" || key == "status")) continue;
@@ -70,7 +65,7 @@ const Json& ProfileSchema() {
 std::string UnknownField::Why() const {
   const auto dot = path.rfind('.');
   const auto near = Nearest(path.substr(dot == path.npos ? 0 : dot + 1), known);
-  return Printable(path, kShown) + " is no field of it: " +
+  return Printable(path, kShownOfField) + " is no field of it: " +
          (near ? "did you mean " + *near + "?" : fmt::format("there are {}", fmt::join(known, ", ")));
 }
 

@@ -12,6 +12,7 @@
 #include "operator/airlock/approval.h"
 #include "operator/airlock/version.h"
 #include "operator/api/names.h"
+#include "operator/cli/command_result.h"
 #include "operator/cli/signing_key.h"
 #include "src/base/printable.h"
 #include "src/base/read_file.h"
@@ -21,14 +22,12 @@
 namespace rempart::cli {
 namespace {
 
-constexpr std::size_t kMaxFrom = 16 * 1024 * 1024;
+constexpr std::size_t kMaxReleaseFile = 16 * 1024 * 1024;
 constexpr std::size_t kMaxShown = 200;
 constexpr Duration kLongest = std::chrono::hours(24) * 366;
 
-CommandResult Failed(const Error& error) { return {"", "error: " + error.message + "\n", 1}; }
-
 // The text at this pointer, on one line; "" where there is none.
-std::string At(const Json& object, const char* pointer) {
+std::string TextAtPointer(const Json& object, const char* pointer) {
   const Json::json_pointer at(pointer);
   if (!object.contains(at)) return {};
   const Json& value = object.at(at);
@@ -45,8 +44,10 @@ const Json& List(const Json& object, const char* pointer) {
 std::string WavesOf(const Json& release) {
   std::string text;
   for (const Json& wave : List(release, "/status/waves")) {
-    text += fmt::format("{}{} {}", text.empty() ? "" : ", ", At(wave, "/name"), At(wave, "/state"));
-    if (At(wave, "/state") == "Updating") text += fmt::format(" {}/{}", At(wave, "/updated"), At(wave, "/total"));
+    text +=
+        fmt::format("{}{} {}", text.empty() ? "" : ", ", TextAtPointer(wave, "/name"), TextAtPointer(wave, "/state"));
+    if (TextAtPointer(wave, "/state") == "Updating")
+      text += fmt::format(" {}/{}", TextAtPointer(wave, "/updated"), TextAtPointer(wave, "/total"));
   }
   return text;
 }
@@ -55,15 +56,17 @@ CommandResult ListReleases(const ReleaseArguments& arguments, const ReleaseWorld
   auto releases = world.list();
   if (!releases) return Unusable(releases.error().message);
   std::ranges::sort(*releases, [](const Json& a, const Json& b) {
-    const std::string left = At(a, "/spec/channel"), right = At(b, "/spec/channel");
-    return left != right ? left < right : airlock::CompareVersions(At(a, "/spec/version"), At(b, "/spec/version")) > 0;
+    const std::string left = TextAtPointer(a, "/spec/channel"), right = TextAtPointer(b, "/spec/channel");
+    return left != right
+               ? left < right
+               : airlock::CompareVersions(TextAtPointer(a, "/spec/version"), TextAtPointer(b, "/spec/version")) > 0;
   });
   if (arguments.format == "json") return {Json(*releases).dump(2) + "\n", "", 0};
   if (releases->empty()) return {"", "the cluster has no Release\n", 0};
   std::vector<std::array<std::string, 5>> rows = {{"NAME", "CHANNEL", "VERSION", "STATE", "WAVES"}};
   for (const Json& one : *releases)
-    rows.push_back({At(one, "/metadata/name"), At(one, "/spec/channel"), At(one, "/spec/version"),
-                    At(one, "/status/state"), WavesOf(one)});
+    rows.push_back({TextAtPointer(one, "/metadata/name"), TextAtPointer(one, "/spec/channel"),
+                    TextAtPointer(one, "/spec/version"), TextAtPointer(one, "/status/state"), WavesOf(one)});
   std::array<std::size_t, 5> widths{};
   for (const auto& row : rows)
     for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
@@ -78,41 +81,45 @@ CommandResult ListReleases(const ReleaseArguments& arguments, const ReleaseWorld
 
 // "    gate errors: 0.2, wanted below 0.01: No, 2 in a row (asked 2026-01-01T00:00:00Z)"
 std::string DescribeGate(const Json& gate) {
-  const std::string value = At(gate, "/value"), failures = At(gate, "/failures"), why = At(gate, "/message");
-  return fmt::format("    gate {}: {}, wanted {}: {}{}{} (asked {})\n", At(gate, "/name"),
-                     value.empty() ? "no value" : value, At(gate, "/wanted"), At(gate, "/answer"),
+  const std::string value = TextAtPointer(gate, "/value"), failures = TextAtPointer(gate, "/failures"),
+                    why = TextAtPointer(gate, "/message");
+  return fmt::format("    gate {}: {}, wanted {}: {}{}{} (asked {})\n", TextAtPointer(gate, "/name"),
+                     value.empty() ? "no value" : value, TextAtPointer(gate, "/wanted"), TextAtPointer(gate, "/answer"),
                      failures.empty() ? "" : fmt::format(", {} in a row", failures), why.empty() ? "" : ", " + why,
-                     At(gate, "/asked"));
+                     TextAtPointer(gate, "/asked"));
 }
 
 CommandResult Describe(const ReleaseArguments& arguments, const ReleaseWorld& world) {
   const auto found = world.get(arguments.name);
   if (!found) return Unusable(found.error().message);
   const Json& release = *found;
-  std::string text =
-      fmt::format("{}: version {} of channel {}, through airlock {}\n", At(release, "/metadata/name"),
-                  At(release, "/spec/version"), At(release, "/spec/channel"), At(release, "/spec/airlock"));
-  text += fmt::format("State:     {}\n", At(release, "/status/state"));
-  if (const std::string why = At(release, "/status/message"); !why.empty()) text += "           " + why + "\n";
+  std::string text = fmt::format("{}: version {} of channel {}, through airlock {}\n",
+                                 TextAtPointer(release, "/metadata/name"), TextAtPointer(release, "/spec/version"),
+                                 TextAtPointer(release, "/spec/channel"), TextAtPointer(release, "/spec/airlock"));
+  text += fmt::format("State:     {}\n", TextAtPointer(release, "/status/state"));
+  if (const std::string why = TextAtPointer(release, "/status/message"); !why.empty())
+    text += "           " + why + "\n";
   for (const Json& condition : List(release, "/status/conditions")) {
-    const std::string type = At(condition, "/type");
+    const std::string type = TextAtPointer(condition, "/type");
     if (type != "Verified" && type != "Approved" && type != "Released") continue;
-    text += fmt::format("{:<10} {}: {}\n", type + ":", At(condition, "/status"), At(condition, "/message"));
+    text += fmt::format("{:<10} {}: {}\n", type + ":", TextAtPointer(condition, "/status"),
+                        TextAtPointer(condition, "/message"));
   }
   text += "Images:\n";
   for (const Json& image : List(release, "/spec/images"))
-    text += fmt::format("  {}  {}\n", At(image, "/name"), At(image, "/ref"));
+    text += fmt::format("  {}  {}\n", TextAtPointer(image, "/name"), TextAtPointer(image, "/ref"));
   if (!List(release, "/status/waves").empty()) text += "Waves:\n";
   for (const Json& wave : List(release, "/status/waves")) {
-    text += fmt::format("  {}  {}, {} of {} workloads are ready with it", At(wave, "/name"), At(wave, "/state"),
-                        At(wave, "/updated"), At(wave, "/total"));
-    if (const std::string until = At(wave, "/soakUntil"); !until.empty()) text += ", soaks until " + until;
+    text += fmt::format("  {}  {}, {} of {} workloads are ready with it", TextAtPointer(wave, "/name"),
+                        TextAtPointer(wave, "/state"), TextAtPointer(wave, "/updated"), TextAtPointer(wave, "/total"));
+    if (const std::string until = TextAtPointer(wave, "/soakUntil"); !until.empty()) text += ", soaks until " + until;
     text += "\n";
     for (const Json& gate : List(wave, "/gates")) text += DescribeGate(gate);
   }
   for (const Json& notice : List(release, "/status/notices")) {
-    text += fmt::format("Told:      {} of {}: {}", At(notice, "/to"), At(notice, "/event"), At(notice, "/state"));
-    if (const std::string why = At(notice, "/message"); !why.empty()) text += ", " + why;
+    text += fmt::format("Told:      {} of {}: {}", TextAtPointer(notice, "/to"), TextAtPointer(notice, "/event"),
+                        TextAtPointer(notice, "/state"));
+    if (const std::string why = TextAtPointer(notice, "/message"); !why.empty()) text += ", " + why;
     text += "\n";
   }
   return {text, "", 0};
@@ -128,7 +135,7 @@ CommandResult Approve(const ReleaseArguments& arguments, const ReleaseWorld& wor
   if (!key) return Failed(key.error());
   auto subject = [&]() -> Result<ReleaseSubject> {
     if (arguments.from.empty()) return world.subject(arguments.name);
-    auto content = ReadFile(arguments.from, kMaxFrom);
+    auto content = ReadFile(arguments.from, kMaxReleaseFile);
     if (!content) return Fail(std::move(content).error());
     return ReadReleaseSubject(*std::move(content), arguments.from, arguments.name);
   }();
@@ -179,7 +186,7 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseWorld& worl
   } else {
     const auto release = world.get(arguments.name);
     if (!release) return Failed(release.error());
-    const std::string state = At(*release, "/status/state");
+    const std::string state = TextAtPointer(*release, "/status/state");
     spec = {{"paused", nullptr}, {"aborted", nullptr}};
     const bool anew = state == "WentBack" || state == "Aborted" || state == "Stopped" || state == "GoingBack" ||
                       state == "Superseded";
@@ -256,7 +263,7 @@ Result<ReleaseSubject> ReadReleaseSubject(std::string content, const std::string
     }
     for (const manifest::Manifest& manifest : manifests.objects) {
       const Json& object = manifest.object;
-      const std::string kind = At(object, "/kind"), own = At(object, "/metadata/name");
+      const std::string kind = TextAtPointer(object, "/kind"), own = TextAtPointer(object, "/metadata/name");
       Status taken;
       if (kind == api::kReleases.kind && own == name) taken = Take(object, api::DecodeRelease, release);
       if (kind == api::kAirlocks.kind) {
@@ -264,7 +271,7 @@ Result<ReleaseSubject> ReadReleaseSubject(std::string content, const std::string
         taken = Take(object, api::DecodeAirlock, airlock);
         if (airlock) airlocks.push_back(*std::move(airlock));
       }
-      if (kind == api::kNamespaces.kind && own == "kube-system") cluster = At(object, "/metadata/uid");
+      if (kind == api::kNamespaces.kind && own == "kube-system") cluster = TextAtPointer(object, "/metadata/uid");
       if (!taken) return Fail(std::move(taken).error().While(fmt::format("{}:{}", file, manifest.LineOf(""))));
     }
   }

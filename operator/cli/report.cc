@@ -16,15 +16,15 @@
 namespace rempart::cli {
 namespace {
 
-constexpr std::size_t kName = 253, kText = 1000, kZones = 64, kWaves = 50;
+constexpr std::size_t kNameBytes = 253, kTextBytes = 1000, kZonesShown = 64, kWaves = 50;
 
-std::string Text(kube::View value, std::size_t most = kName) { return Printable(value.Str(), most); }
+std::string ShownText(kube::View value, std::size_t most = kNameBytes) { return Printable(value.Str(), most); }
 
 // The condition Ready of an object's status.
 std::pair<std::string, std::string> ReadyOf(kube::View status) {
   std::pair<std::string, std::string> ready;
   status["conditions"].ForEachElement([&](kube::View one) {
-    if (one["type"].Str() == "Ready") ready = {Text(one["status"]), Text(one["message"], kText)};
+    if (one["type"].Str() == "Ready") ready = {ShownText(one["status"]), ShownText(one["message"], kTextBytes)};
   });
   return ready;
 }
@@ -37,7 +37,7 @@ std::vector<const T*> Of(const std::vector<T>& all, const Belongs& belongs) {
   return some;
 }
 
-std::string Count(const std::optional<std::uint64_t>& count) { return count ? fmt::format("{}", *count) : "?"; }
+std::string CountText(const std::optional<std::uint64_t>& count) { return count ? fmt::format("{}", *count) : "?"; }
 
 std::string Spread(const std::map<std::string, std::int64_t>& zones) {
   std::string text;
@@ -77,9 +77,9 @@ class Writer {
     const auto [holds, verdict] = VerdictOf(region);
     page_.Verdict(holds, verdict, region.ready ? region.ready->message : "");
     page_.Facts({{Say("Country", "Pays"), region.country},
-                 {Say("Nodes in it", "Nœuds dans la région"), Count(region.qualified)},
-                 {Say("Nodes outside", "Nœuds hors de la région"), Count(region.outside)},
-                 {Say("Namespaces governed", "Espaces de noms gouvernés"), Count(region.governed)}});
+                 {Say("Nodes in it", "Nœuds dans la région"), CountText(region.qualified)},
+                 {Say("Nodes outside", "Nœuds hors de la région"), CountText(region.outside)},
+                 {Say("Namespaces governed", "Espaces de noms gouvernés"), CountText(region.governed)}});
     Nodes(region);
     Workloads(region);
     Gate(region);
@@ -140,8 +140,8 @@ class Writer {
   void Violations(const RegionStatus& region) {
     page_.Section(Say("What is against the rules", "Ce qui enfreint les règles"));
     if (!region.audited) return page_.Text(Say("Nobody has looked yet.", "Personne n'a encore regardé."));
-    page_.Text(fmt::format("{}: {}. {}: {}.", Say("Objects judged", "Objets jugés"), Count(region.audited),
-                           Say("Violations", "Infractions"), Count(region.violations)));
+    page_.Text(fmt::format("{}: {}. {}: {}.", Say("Objects judged", "Objets jugés"), CountText(region.audited),
+                           Say("Violations", "Infractions"), CountText(region.violations)));
     std::vector<Row> rows;
     rows.reserve(region.by_rule.size());
     for (const RegionStatus::RuleCount& one : region.by_rule)
@@ -204,40 +204,40 @@ class Writer {
 
 ReportNode ReadReportNode(kube::View node) {
   const kube::View labels = node["metadata"]["labels"];
-  return {Text(node["metadata"]["name"]), Text(labels[api::kNodeRegionLabel]), Text(labels[api::kTopologyZone]),
-          Text(node["spec"]["providerID"])};
+  return {ShownText(node["metadata"]["name"]), ShownText(labels[api::kNodeRegionLabel]),
+          ShownText(labels[api::kTopologyZone]), ShownText(node["spec"]["providerID"])};
 }
 
 ReportWorkload ReadReportWorkload(kube::View workload) {
   const kube::View status = workload["status"];
   ReportWorkload read;
-  read.ns = Text(workload["metadata"]["namespace"]);
-  read.name = Text(workload["metadata"]["name"]);
-  read.kind = Text(status["child"]["kind"]);
-  read.region = Text(status["child"]["region"]);
+  read.ns = ShownText(workload["metadata"]["namespace"]);
+  read.name = ShownText(workload["metadata"]["name"]);
+  read.kind = ShownText(status["child"]["kind"]);
+  read.region = ShownText(status["child"]["region"]);
   std::tie(read.ready, read.why) = ReadyOf(status);
   status["nodes"].ForEachMember([&](std::string_view zone, kube::View pods) {
-    if (read.zones.size() < kZones && pods.AsInt()) read.zones.emplace(Printable(zone, kName), pods.Int());
+    if (read.zones.size() < kZonesShown && pods.AsInt()) read.zones.emplace(Printable(zone, kNameBytes), pods.Int());
   });
   return read;
 }
 
 ReportKey ReadReportKey(kube::View key) {
   const kube::View status = key["status"];
-  return {Text(key["metadata"]["namespace"]), Text(key["metadata"]["name"]), Text(status["region"]),
-          Text(key["spec"]["algorithm"]),     Text(status["state"]),         status["uses"].Int()};
+  return {ShownText(key["metadata"]["namespace"]), ShownText(key["metadata"]["name"]), ShownText(status["region"]),
+          ShownText(key["spec"]["algorithm"]),     ShownText(status["state"]),         status["uses"].Int()};
 }
 
 ReportRelease ReadReportRelease(kube::View release) {
   const kube::View spec = release["spec"], status = release["status"];
-  ReportRelease read{Text(release["metadata"]["name"]),
-                     Text(spec["airlock"]),
-                     Text(spec["channel"]),
-                     Text(spec["version"]),
-                     Text(status["state"]),
+  ReportRelease read{ShownText(release["metadata"]["name"]),
+                     ShownText(spec["airlock"]),
+                     ShownText(spec["channel"]),
+                     ShownText(spec["version"]),
+                     ShownText(status["state"]),
                      {}};
   status["waves"].ForEachElement([&](kube::View wave) {
-    if (read.waves.size() < kWaves) read.waves.push_back(Text(wave["name"]) + ": " + Text(wave["state"]));
+    if (read.waves.size() < kWaves) read.waves.push_back(ShownText(wave["name"]) + ": " + ShownText(wave["state"]));
   });
   return read;
 }

@@ -25,7 +25,7 @@ th, td { padding: .3rem .8rem .3rem 0; border-bottom: 1px solid var(--line); ver
 </style>
 )";
 
-std::string Escaped(std::string_view text) {
+std::string HtmlText(std::string_view text) {
   std::string safe;
   safe.reserve(text.size());
   for (const char c : text) {
@@ -53,13 +53,13 @@ std::string Escaped(std::string_view text) {
 }
 
 std::string Element(std::string_view name, std::string_view text) {
-  return "<" + std::string(name) + ">" + Escaped(text) + "</" + std::string(name) + ">";
+  return "<" + std::string(name) + ">" + HtmlText(text) + "</" + std::string(name) + ">";
 }
 
 }  // namespace
 
 void ReportPage::Begin(std::string_view language, std::string_view title) {
-  html_ = "<!doctype html>\n<html lang=\"" + Escaped(language) + "\">\n<head>\n";
+  html_ = "<!doctype html>\n<html lang=\"" + HtmlText(language) + "\">\n<head>\n";
   html_ += kHead;
   html_ += Element("title", title) + "\n</head>\n<body>\n" + Element("h1", title) + "\n";
 }
@@ -68,8 +68,8 @@ void ReportPage::Section(std::string_view title) { html_ += Element("h3", title)
 void ReportPage::Text(std::string_view text) { html_ += Element("p", text) + "\n"; }
 
 void ReportPage::Verdict(bool good, std::string_view verdict, std::string_view why) {
-  html_ += std::string("<p><span class=\"") + (good ? "good\">✔ " : "bad\">✘ ") + Escaped(verdict) + "</span> " +
-           Escaped(why) + "</p>\n";
+  html_ += std::string("<p><span class=\"") + (good ? "good\">✔ " : "bad\">✘ ") + HtmlText(verdict) + "</span> " +
+           HtmlText(why) + "</p>\n";
 }
 
 void ReportPage::List(const std::vector<std::string>& items) {
@@ -86,7 +86,7 @@ void ReportPage::Facts(const cli::Facts& facts) {
 
 void ReportPage::Table(const Row& head, const std::vector<Row>& rows) {
   html_ += "<table>\n<thead><tr>";
-  for (const std::string& name : head) html_ += "<th scope=\"col\">" + Escaped(name) + "</th>";
+  for (const std::string& name : head) html_ += "<th scope=\"col\">" + HtmlText(name) + "</th>";
   html_ += "</tr></thead>\n<tbody>\n";
   for (const Row& row : rows) {
     html_ += "<tr>";

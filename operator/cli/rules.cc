@@ -12,6 +12,7 @@
 
 #include "operator/cli/explain_rule.h"
 #include "operator/cli/judged_objects.h"
+#include "operator/cli/known_kinds.h"
 #include "operator/rules/judge.h"
 #include "operator/rules/kinds.h"
 #include "operator/rules/message.h"
@@ -21,8 +22,6 @@
 
 namespace rempart::cli {
 namespace {
-
-constexpr char kOperator[] = "<operator>";  // nobody's name
 
 // Rules that pass the operator or the cluster's own controllers alone, so that it does not matter who else asks. The
 // others ask whom the region lists.
@@ -41,11 +40,6 @@ constexpr std::array kOperators = {
 std::vector<rules::Gate> GatesOf(std::string_view group, std::string_view kind) {
   const rules::Kind* known = rules::FindKind(group, kind);
   return known == nullptr ? std::vector<rules::Gate>() : rules::GatesOf(*known);
-}
-
-std::string_view GroupOf(std::string_view api_version) {
-  const auto slash = api_version.find('/');
-  return slash == api_version.npos ? std::string_view() : api_version.substr(0, slash);
 }
 
 rules::RuleContext As(const char* user, rules::RuleContext context) {

@@ -56,4 +56,6 @@ std::vector<RuleText> RuleTexts(const std::vector<api::SovereignRegion>& regions
 // All that there are, in this language.
 std::vector<RuleText> RuleTextsIn(api::RegionRules::Language language);
 
+inline constexpr char kOperator[] = "<operator>";  // nobody's name
+
 }  // namespace rempart::cli

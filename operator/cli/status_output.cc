@@ -10,12 +10,12 @@
 namespace rempart::cli {
 namespace {
 
-constexpr std::size_t kLabel = 16;  // columns before what a line says
+constexpr std::size_t kLabelColumns = 16;  // columns before what a line says
 constexpr std::size_t kNarrowest = 40;
 constexpr std::size_t kNamed = 10;  // names and zones in a line
 
 // "a, b, c and 4 more", of `total`.
-std::string Some(const std::vector<std::string>& names, std::uint64_t total) {
+std::string FirstNames(const std::vector<std::string>& names, std::uint64_t total) {
   std::vector<std::string> first(names.begin(), names.begin() + static_cast<long>(std::min(names.size(), kNamed)));
   std::string text = fmt::format("{}", fmt::join(first, ", "));
   if (total > first.size()) text += fmt::format(" and {} more", total - first.size());
@@ -29,15 +29,15 @@ class Lines {
   void Title(const std::string& name, const std::string& text) { text_ += Wrapped(name, text, 2, width_); }
   // The label stands before the first of a section's lines.
   void Line(std::string_view label, std::string_view text) {
-    text_ += Wrapped(fmt::format("  {:<{}}", label, kLabel - 2), text, kLabel, width_);
+    text_ += Wrapped(fmt::format("  {:<{}}", label, kLabelColumns - 2), text, kLabelColumns, width_);
   }
   void Rule(const RegionStatus::RuleCount& rule, std::size_t count_width) {
-    const std::string begin = fmt::format("{:{}}{:<7} {:>{}}  ", "", kLabel, rule.rule, rule.count, count_width);
+    const std::string begin = fmt::format("{:{}}{:<7} {:>{}}  ", "", kLabelColumns, rule.rule, rule.count, count_width);
     const std::size_t indent = Width(begin);
     text_ += Wrapped(begin, rule.sentence, indent, width_);
     if (rule.objects.empty()) return;
     const std::string gap(indent, ' ');
-    text_ += Wrapped(gap, Some(rule.objects, rule.objects_in_all.value_or(rule.objects.size())), indent, width_);
+    text_ += Wrapped(gap, FirstNames(rule.objects, rule.objects_in_all.value_or(rule.objects.size())), indent, width_);
   }
   void Gap() { text_ += text_.empty() ? "" : "\n"; }
   std::string Take() { return std::move(text_); }
@@ -105,7 +105,7 @@ void Nodes(const RegionStatus& region, Lines& page) {
     reasons += fmt::format("{}{} not listed", reasons.empty() ? ": " : ", ", region.outside_omitted);
   page.Line("", fmt::format("{} outside{}", Number(region.outside), reasons));
   if (!region.names_outside.empty())
-    page.Line("", Some(region.names_outside, region.names_outside.size() + region.outside_omitted));
+    page.Line("", FirstNames(region.names_outside, region.names_outside.size() + region.outside_omitted));
 }
 
 void Gate(const RegionStatus& region, Lines& page, WallTime now) {
@@ -148,7 +148,7 @@ void Namespaces(const RegionStatus& region, Lines& page) {
   if (!region.governed && !region.in_no_region) return;
   page.Line("namespaces", fmt::format("{} governed", Number(region.governed)));
   if (region.in_no_region.value_or(0) == 0) return;
-  std::string names = Some(region.names_in_no_region, *region.in_no_region);
+  std::string names = FirstNames(region.names_in_no_region, *region.in_no_region);
   if (!region.names_in_no_region.empty())
     names.insert(0, ": ");
   else
@@ -232,7 +232,7 @@ std::string StatusTable(const std::vector<RegionStatus>& regions, const Page& wh
 
 namespace {
 
-nlohmann::ordered_json AllOf(const std::vector<RegionStatus>& regions) {
+nlohmann::ordered_json RegionsAsJson(const std::vector<RegionStatus>& regions) {
   using OrderedJson = nlohmann::ordered_json;
   OrderedJson list = OrderedJson::array();
   for (const RegionStatus& region : regions) list.push_back(RegionJson(region));
@@ -242,9 +242,11 @@ nlohmann::ordered_json AllOf(const std::vector<RegionStatus>& regions) {
 }  // namespace
 
 std::string StatusJson(const std::vector<RegionStatus>& regions) {
-  return AllOf(regions).dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  return RegionsAsJson(regions).dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
-std::string StatusYaml(const std::vector<RegionStatus>& regions) { return manifest::YamlBlock(AllOf(regions)) + "\n"; }
+std::string StatusYaml(const std::vector<RegionStatus>& regions) {
+  return manifest::YamlBlock(RegionsAsJson(regions)) + "\n";
+}
 
 }  // namespace rempart::cli

@@ -6,13 +6,12 @@
 #include <thread>
 #include <utility>
 
+#include "operator/api/names.h"
 #include "src/base/log.h"
 
 namespace rempart::keys {
 
 namespace {
-
-constexpr kube::Resource kReplicaSets{"apps", "v1", "replicasets", "ReplicaSet", true};
 
 // The server ends such a watch after 10 to 20 s (kube::ReflectorOptions spreads it), well within the patience.
 constexpr std::chrono::seconds kShortWatch{10};
@@ -53,7 +52,7 @@ std::vector<ClusterFacts::Watched> ClusterFacts::All() {
           {api::kTenantKeys, &keys, true},
           {api::kRegions, &regions, false},
           {api::kWorkloads, &workloads, false},
-          {kReplicaSets, &replica_sets, false},
+          {api::kReplicaSets, &replica_sets, false},
           {api::kDeployments, &deployments, false},
           {api::kStatefulSets, &stateful_sets, false},
           {api::kDaemonSets, &daemon_sets, false},

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "operator/api/decoded_text.h"
+#include "operator/api/names.h"
 #include "operator/api/spec_reader.h"
 
 namespace rempart::keys {
@@ -19,9 +20,8 @@ struct KnownKind {
   const kube::Resource* resource;
   OwnerKind kind;
 };
-constexpr kube::Resource kReplicaSets{"apps", "v1", "replicasets", "ReplicaSet", true};
 constexpr std::array<KnownKind, 7> kKnownKinds{{
-    {&kReplicaSets, OwnerKind::kReplicaSet},
+    {&api::kReplicaSets, OwnerKind::kReplicaSet},
     {&api::kDeployments, OwnerKind::kDeployment},
     {&api::kStatefulSets, OwnerKind::kStatefulSet},
     {&api::kDaemonSets, OwnerKind::kDaemonSet},

@@ -101,7 +101,7 @@ Verdict Unavailable(const std::string& why, Language language) {
 }
 
 // Nothing where a first version is to be made, or where the status is to stay as it is.
-std::optional<Verdict> Judge(const KeyObservation& observed, const Json& before, KeyPlan& plan) {
+std::optional<Verdict> JudgeKey(const KeyObservation& observed, const Json& before, KeyPlan& plan) {
   const api::TenantKey& key = *observed.key;
   const Language language = observed.region ? observed.region->language : Language::kEnglish;
   if (!key.Usable()) return Verdict{Verdict::Kind::kStalled, "Invalid", "InvalidSpec", key.invalid, nullptr};
@@ -213,7 +213,7 @@ KeyPlan PlanKey(const KeyObservation& observed, WallTime now) {
     Tell(observed, {Verdict::Kind::kComing, "Pending", "OtherRegion", message, nullptr}, "", before, now, plan);
     return plan;
   }
-  if (const auto verdict = Judge(observed, before, plan))
+  if (const auto verdict = JudgeKey(observed, before, plan))
     Tell(observed, *verdict, observed.rules.region, before, now, plan);
   return plan;
 }

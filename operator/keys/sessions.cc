@@ -9,9 +9,9 @@ namespace rempart::keys {
 
 namespace {
 
-constexpr std::string_view kPrefix = "rks.";  // by which scanners for leaked secrets can tell it
+constexpr std::string_view kTokenPrefix = "rks.";  // by which scanners for leaked secrets can tell it
 constexpr std::size_t kIdBytes = 16, kSecretBytes = 32;
-constexpr std::size_t kIdText = kPrefix.size() + 2 * kIdBytes;
+constexpr std::size_t kIdText = kTokenPrefix.size() + 2 * kIdBytes;
 
 std::string IdOf(std::string_view token) { return std::string(token.substr(0, kIdText)); }
 
@@ -28,7 +28,7 @@ Result<SessionPtr> Sessions::Open(Session who) {
   who.expires = std::min(who.expires, who.created + limits_.longest);
   if (who.expires <= who.created)
     return Fail(Error::Denied("the login token has expired: take the one that is mounted now"));
-  who.token = std::string(kPrefix) + hex.substr(0, 2 * (kIdBytes + kSecretBytes));
+  who.token = std::string(kTokenPrefix) + hex.substr(0, 2 * (kIdBytes + kSecretBytes));
   who.accessor = hex.substr(2 * (kIdBytes + kSecretBytes));
   auto session = std::make_shared<const Session>(std::move(who));
 

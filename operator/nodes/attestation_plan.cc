@@ -17,7 +17,7 @@ namespace {
 
 using api::Condition;
 
-constexpr std::size_t kConditionMessage = 600;  // bytes
+constexpr std::size_t kAttestationMessage = 600;  // bytes
 
 struct Judged {
   const api::SovereignRegion* region = nullptr;  // by whose policy; null where none takes anybody's word
@@ -84,7 +84,7 @@ AttestationPlan PlanAttestation(const AttestationObservation& observed, WallTime
   Judged judged;
   if (attestation.Usable() && observed.node != nullptr) judged = JudgeByRegions(observed, now);
   Condition valid = Valid(observed, judged);
-  valid.message = CleanText(valid.message, kConditionMessage);
+  valid.message = CleanText(valid.message, kAttestationMessage);
 
   AttestationPlan plan;
   const Json before = api::StatusBefore(attestation.status_json);

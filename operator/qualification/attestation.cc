@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/qualification/verdict.h"
 #include "src/base/text.h"
 #include "src/crypto/dsse.h"
 
@@ -17,13 +18,9 @@ using api::Authority;
 using api::Language;
 using api::Say;
 
-constexpr std::size_t kMaxMessage = 512;  // bytes
-constexpr std::size_t kMaxQuoted = 96;    // bytes of a foreign value inside a message
-constexpr std::size_t kMaxNamed = 5;      // authorities inside a message
+constexpr std::size_t kMaxNamed = 5;  // authorities inside a message
 constexpr Duration kMostWarning = std::chrono::days(7);
 constexpr int kWarningPart = 3;
-
-std::string Quoted(std::string_view text) { return "\"" + CleanText(text, kMaxQuoted) + "\""; }
 
 std::string Names(const std::vector<std::string>& names, Language language) {
   const std::size_t shown = std::min(names.size(), kMaxNamed);

@@ -11,7 +11,7 @@
 namespace rempart::rules {
 namespace {
 
-constexpr char kClauses[] = "SecNumCloud 3.2: 12.14.a";
+constexpr char kAddonClauses[] = "SecNumCloud 3.2: 12.14.a";
 
 // A host that Istio takes for a Service: one without a dot is of the object's own namespace.
 constexpr char kServiceHost[] = R"(^[^.*]+$|^[^.*]+\.[^.*]+\.svc\.cluster\.local$)";
@@ -81,7 +81,7 @@ void AddAddressRule(const Targets& targets, Table& table) {
                                        ", "))),
                    .wrong = kLeadsAway,
                    .fix = targets.Fix(),
-                   .clauses = kClauses});
+                   .clauses = kAddonClauses});
 }
 
 // To what else than Services Istio's VirtualService sends, or copies: hosts of others' ServiceEntries.
@@ -108,7 +108,7 @@ void AddDestinationRule(Table& table) {
                  "est une destination qui n'est pas un Service de la grappe"},
        .fix = {"name a Service: <name>, or <name>.<namespace>.svc.cluster.local",
                "désignez un Service : <nom>, ou <nom>.<espace>.svc.cluster.local"},
-       .clauses = kClauses});
+       .clauses = kAddonClauses});
 }
 
 // Istio's Gateway names no class, but the proxies by their labels, in any namespace.
@@ -125,7 +125,7 @@ void AddProxyRule(const std::vector<std::string>& classes, Table& table) {
                    .fix = OneOf(classes, "spec.network.gatewayClasses",
                                 {"set the label istio of spec.selector to one of",
                                  "donnez à l'étiquette istio de spec.selector l'une de"}),
-                   .clauses = kClauses});
+                   .clauses = kAddonClauses});
 }
 
 void AddOtherClustersRule(Table& table) {
@@ -142,7 +142,7 @@ void AddOtherClustersRule(Table& table) {
        .fix = {"use a Service of this cluster, or have spec.network.allowExternalName let names lead outside",
                "utilisez un Service de cette grappe, ou faites admettre par spec.network.allowExternalName des "
                "noms qui mènent dehors"},
-       .clauses = kClauses});
+       .clauses = kAddonClauses});
 }
 
 // Where names that external-dns publishes lead, whatever the object's own addresses are. Cilium's annotations give a
@@ -170,7 +170,7 @@ void AddNameRules(const api::RegionRules::Network& network, const Targets& targe
          .shown = it,
          .wrong = kLeadsAway,
          .fix = {"take the annotation out, or " + targets.Fix().en, "retirez l'annotation, ou " + targets.Fix().fr},
-         .clauses = kClauses});
+         .clauses = kAddonClauses});
   };
   add("RP-524", Gate::kAddons, false);
   add("RP-525", Gate::kServices, true);

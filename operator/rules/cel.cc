@@ -43,7 +43,7 @@ std::string Or(const Node& item, std::string_view absent) {
 }
 
 // As a value by itself, where an optional would be compared as such.
-std::string Value(const Node& node) { return Or(node, "null"); }
+std::string OrNull(const Node& node) { return Or(node, "null"); }
 
 std::string Joined(const Node& node, std::string_view separator) {
   std::string text = "(";
@@ -52,7 +52,7 @@ std::string Joined(const Node& node, std::string_view separator) {
 }
 
 std::string Macro(const Node& node, std::string_view name) {
-  return fmt::format("{}.{}({}, {})", Of(node, 0), name, node.text, Value(*node.of.at(1)));
+  return fmt::format("{}.{}({}, {})", Of(node, 0), name, node.text, OrNull(*node.of.at(1)));
 }
 
 // Lists of an object have types of their own to the server's check of types, by where they are, also where they are of
@@ -79,7 +79,7 @@ std::string Print(const Node& node) {
     }
     case Op::kList: {
       std::string text = "[";
-      for (const auto& one : node.of) text.append(text.size() > 1 ? ", " : "").append(Value(*one));
+      for (const auto& one : node.of) text.append(text.size() > 1 ? ", " : "").append(OrNull(*one));
       return text + "]";
     }
     case Op::kVariable:
@@ -96,7 +96,7 @@ std::string Print(const Node& node) {
     case Op::kFlag:
       return Or(*node.of.at(0), "false");
     case Op::kItems:
-      if (node.number != 0) return fmt::format("optional.ofNonZeroValue({}).orValue([])", Value(*node.of.at(0)));
+      if (node.number != 0) return fmt::format("optional.ofNonZeroValue({}).orValue([])", OrNull(*node.of.at(0)));
       return Or(*node.of.at(0), "[]");
     case Op::kMembers:
       return Or(*node.of.at(0), "{}");
@@ -107,7 +107,7 @@ std::string Print(const Node& node) {
       // As they are, where both may be absent: beside a text, null would not pass the server's check of types.
       if (IsOptional(*node.of.at(0)) && IsOptional(*node.of.at(1)))
         return fmt::format("({} == {})", Of(node, 0), Of(node, 1));
-      return fmt::format("({} == {})", Value(*node.of.at(0)), Value(*node.of.at(1)));
+      return fmt::format("({} == {})", OrNull(*node.of.at(0)), OrNull(*node.of.at(1)));
     case Op::kAnd:
       return Joined(node, " && ");
     case Op::kOr:
@@ -145,7 +145,7 @@ std::string Print(const Node& node) {
       // One loop for two, where both call the element the same.
       const Node& list = *node.of[0];
       if (list.op != Op::kFilter || list.text != node.text) return Macro(node, "map");
-      return fmt::format("{}.map({}, {}, {})", Of(list, 0), node.text, Value(*list.of[1]), Value(*node.of[1]));
+      return fmt::format("{}.map({}, {}, {})", Of(list, 0), node.text, OrNull(*list.of[1]), OrNull(*node.of[1]));
     }
     case Op::kJoin:
       return fmt::format("{}.join({})", Elements(*node.of.at(0)), CelText(node.text));
@@ -169,7 +169,7 @@ std::string Print(const Node& node) {
 
 }  // namespace
 
-std::string ToCel(const Expr& expr) { return Value(*expr.node); }
+std::string ToCel(const Expr& expr) { return OrNull(*expr.node); }
 
 std::string CelText(std::string_view text) {
   std::string out = "\"";

@@ -15,7 +15,7 @@
 namespace rempart::rules {
 namespace {
 
-constexpr char kClauses[] = "SecNumCloud 3.2: 12.14.a, 13.2";
+constexpr char kEgressClauses[] = "SecNumCloud 3.2: 12.14.a, 13.2";
 
 // The labels that make a namespace the region's; nothing where its selector asks for more than equal labels.
 std::optional<std::map<std::string, std::string>> LabelsOfNamespaces(const api::SovereignRegion& region) {
@@ -162,7 +162,7 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                              "seul l'opérateur écrit la règle réseau rempart-default-deny"},
                    .fix = {"declare what pods may send to in spec.network.egress of the region",
                            "déclarez ce que les pods peuvent joindre dans spec.network.egress de la région"},
-                   .clauses = kClauses,
+                   .clauses = kEgressClauses,
                    .needs_request = true});
   const List to = It()["to"].AsList();
   table.push_back(
@@ -189,7 +189,7 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                "dans une NetworkPolicy de Kubernetes, sous `to`, désignez des pods de l'espace de noms, des espaces de "
                "la région par son étiquette, kube-dns, ou des adresses d'une plage de spec.network.egress déclarée "
                "sans ports"},
-       .clauses = kClauses});
+       .clauses = kEgressClauses});
   // Calico's selectors find sets by their labels as they find pods: one may be among the pods of the namespace, to
   // which the operator's own policy lets pods send.
   const Text it = It().AsText();
@@ -204,7 +204,7 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                  "n'est pas ouvert aux pods de la région, et les règles réseau le prendraient pour l'un d'eux"},
        .fix = {"name addresses within a range of spec.network.egress that is declared without ports",
                "désignez des adresses d'une plage de spec.network.egress déclarée sans ports"},
-       .clauses = kClauses});
+       .clauses = kEgressClauses});
   // Those of the whole cluster come before a NetworkPolicy, or add to it. `specs` are Cilium's.
   const auto opens_no_more = [&](const Item& spec) {
     return All(spec["egress"].AsList(), [&](const Item& rule) { return OpensNoMore(rule, region); }) ||
@@ -222,7 +222,7 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                "is declared without ports",
                "excluez ses espaces de noms par leurs étiquettes, ou désignez des adresses d'une plage de "
                "spec.network.egress déclarée sans ports"},
-       .clauses = kClauses});
+       .clauses = kEgressClauses});
   const auto networks = [&](std::string id, Gate gate) {
     return Rule{.id = std::move(id),
                 .gate = gate,
@@ -234,7 +234,7 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                           "est un réseau auquel les règles réseau de la région ne s'appliquent pas"},
                 .fix = {"take the annotation out, or have its text named in spec.network.podNetworks of the region",
                         "retirez l'annotation, ou faites nommer son texte dans spec.network.podNetworks de la région"},
-                .clauses = kClauses};
+                .clauses = kEgressClauses};
   };
   table.push_back(networks("RP-517", Gate::kPods));
   // The server copies a binding's annotations onto the pod, and takes those that come with its status.

@@ -72,7 +72,7 @@ bool Equal(const Value& a, const Value& b);
 
 bool EqualLists(const std::vector<Value>& a, const std::vector<Value>& b) { return std::ranges::equal(a, b, Equal); }
 
-std::optional<std::vector<Value>> ListOf(const Value& value) {
+std::optional<std::vector<Value>> ElementsOf(const Value& value) {
   if (const auto* list = value.As<Values>()) return **list;
   const auto* json = value.As<const Json*>();
   if (json == nullptr || !(*json)->is_array()) return std::nullopt;
@@ -84,7 +84,7 @@ std::optional<std::vector<Value>> ListOf(const Value& value) {
 
 // What a loop goes through: a list's elements, a map's keys.
 std::optional<std::vector<Value>> RangeOf(const Value& value) {
-  if (auto list = ListOf(value)) return list;
+  if (auto list = ElementsOf(value)) return list;
   const auto* json = value.As<const Json*>();
   if (json == nullptr || !(*json)->is_object()) return std::nullopt;
   std::vector<Value> keys;
@@ -97,7 +97,7 @@ bool Equal(const Value& a, const Value& b) {
   if (a.As<bool>() && b.As<bool>()) return *a.As<bool>() == *b.As<bool>();
   if (a.As<std::string>() && b.As<std::string>()) return *a.As<std::string>() == *b.As<std::string>();
   if (a.As<const Json*>() && b.As<const Json*>()) return **a.As<const Json*>() == **b.As<const Json*>();
-  const auto left = ListOf(a), right = ListOf(b);
+  const auto left = ElementsOf(a), right = ElementsOf(b);
   return left && right && EqualLists(*left, *right);
 }
 
@@ -211,7 +211,7 @@ Value Evaluator::In(const Node& node) {
     const auto* key = element.As<std::string>();
     return key == nullptr ? Value(Failed{}) : Value((*json)->contains(*key));
   }
-  const auto list = ListOf(whole);
+  const auto list = ElementsOf(whole);
   if (!list) return Failed{};
   return std::ranges::any_of(*list, [&](const Value& one) { return Equal(one, element); });
 }
@@ -267,7 +267,7 @@ Value Evaluator::InRanges(const Node& node) {
     inner = Range{*address, address->bits()};
   }
   if (!inner) return false;
-  const auto ranges = ListOf(Child(node, 1));
+  const auto ranges = ElementsOf(Child(node, 1));
   if (!ranges) return Failed{};
   return std::ranges::any_of(*ranges, [&](const Value& range) {
     const auto* text_of_range = range.As<std::string>();

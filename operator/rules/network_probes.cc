@@ -14,7 +14,7 @@ using Region = api::SovereignRegion;
 using Ranges = std::vector<std::string>;
 
 // Within one of the ranges, or outside all.
-std::optional<std::string> Address(const Ranges& ranges, bool inside) {
+std::optional<std::string> ProbeAddress(const Ranges& ranges, bool inside) {
   const List list = Literal(ranges);
   for (const std::string& address : Addresses()) {
     Bindings none;
@@ -26,7 +26,7 @@ std::optional<std::string> Address(const Ranges& ranges, bool inside) {
 
 // `make` with an address outside the ranges.
 CreatedOr Outside(const Ranges& ranges, const std::function<Created(const std::string& address)>& make) {
-  if (const auto address = Address(ranges, false)) return make(*address);
+  if (const auto address = ProbeAddress(ranges, false)) return make(*address);
   return std::unexpected("the region's ranges hold every address that a probe could have");
 }
 
@@ -140,9 +140,11 @@ CreatedOr RouteToOther(const Region&, const Json&) {
 std::string Elsewhere(const Region& region) {
   const auto& ranges = region.rules.network->ranges;
   if (!region.rules.network->allow_external_name) return "rempart-probe.invalid";
-  return Address(ranges, false).value_or("192.0.2.1");
+  return ProbeAddress(ranges, false).value_or("192.0.2.1");
 }
-std::string Here(const Region& region) { return Address(region.rules.network->ranges, true).value_or("192.0.2.1"); }
+std::string Here(const Region& region) {
+  return ProbeAddress(region.rules.network->ranges, true).value_or("192.0.2.1");
+}
 CreatedOr NameLeadsAway(const Region& region, const Json&) {
   Json endpoint = DnsEndpoint(Here(region));
   Json& record = endpoint["spec"]["endpoints"][0];
@@ -216,7 +218,7 @@ const std::map<Gate, MakeCreated>& LetInByNetworkGates() {
       {Gate::kServices, [](const Region&, const Json&) { return ServiceWith(Json::object()); }},
       {Gate::kEndpoints,
        [](const Region& region, const Json&) {
-         return Created{kSlices, Slice(Address(region.rules.network->ranges, true).value_or("192.0.2.1"))};
+         return Created{kSlices, Slice(ProbeAddress(region.rules.network->ranges, true).value_or("192.0.2.1"))};
        }},
       {Gate::kGuards, policy},
       {Gate::kPolicies, policy},

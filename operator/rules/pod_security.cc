@@ -17,8 +17,8 @@ namespace {
 
 using PodSecurity = api::RegionRules::PodSecurity;
 
-constexpr std::size_t kMaxShown = 256;
-constexpr char kClauses[] = "SecNumCloud 3.2: 9.7.d";
+constexpr std::size_t kMaxShownOfPod = 256;
+constexpr char kPodSecurityClauses[] = "SecNumCloud 3.2: 9.7.d";
 
 // Capabilities that a runtime gives of itself.
 constexpr std::array<std::string_view, 13> kUsualCapabilities = {
@@ -59,9 +59,9 @@ bool IsOneOf(std::string_view text, const std::array<std::string_view, N>& known
   return std::ranges::find(known, text) != known.end();
 }
 
-class Judging {
+class PodJudging {
  public:
-  Judging(PodSecurity level, api::RegionRules::Language language, const Json& pod)
+  PodJudging(PodSecurity level, api::RegionRules::Language language, const Json& pod)
       : restricted_(level == PodSecurity::kRestricted),
         rule_(PodSecurityRule(level)),
         language_(language),
@@ -144,7 +144,7 @@ class Judging {
 
   void Refuse(std::string field, std::string_view shown, const Fix& fix) {
     rule_.fix = {std::string(fix.en), std::string(fix.fr)};
-    found_.push_back({rule_.id, std::move(field), FindingOf(rule_, language_, CleanText(shown, kMaxShown))});
+    found_.push_back({rule_.id, std::move(field), FindingOf(rule_, language_, CleanText(shown, kMaxShownOfPod))});
   }
 
   template <class Each>
@@ -238,13 +238,13 @@ Rule PodSecurityRule(PodSecurity level) {
                             name)},
       .fix = {"write what the level asks for, see the field's own message",
               "écrivez ce que le niveau demande, voir le message propre au champ"},
-      .clauses = kClauses,
+      .clauses = kPodSecurityClauses,
       .audit_only = true};
 }
 
 std::vector<Violation> JudgePodSecurity(PodSecurity level, api::RegionRules::Language language, const Json& pod) {
   if (level == PodSecurity::kUnmanaged) return {};
-  Judging judging(level, language, pod);
+  PodJudging judging(level, language, pod);
   return level == PodSecurity::kBaseline ? judging.Baseline() : judging.Restricted();
 }
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::string_view kServiceAccount = "system:serviceaccount:";
 
-bool Names(const Probe& probe, const std::string& text) {
+bool NamesItsRule(const Probe& probe, const std::string& text) {
   return text.contains(probe.rule + ":") || text.contains(probe.rule + " ");
 }
 
@@ -84,14 +84,14 @@ Told WhatItTells(const Probe& probe, const api::SovereignRegion& region, const R
     const auto denied = [&](std::string_view of) {
       return message.contains(fmt::format("'{}{}' denied request: {}", policy, of, first));
     };
-    return (denied("") || denied(".static.k8s.io")) && Names(probe, message) ? Told::kHolds : Told::kNothing;
+    return (denied("") || denied(".static.k8s.io")) && NamesItsRule(probe, message) ? Told::kHolds : Told::kNothing;
   }
   if (mode == Enforcement::kEnforce) return must_pass ? Told::kHolds : Told::kOpen;
   if (!answer) return Told::kNothing;  // an error comes without its warnings
   const auto warned = [&](auto&& of) { return std::ranges::any_of(answer->warnings, of); };
   if (must_pass)
     return warned([&](const std::string& text) { return text.contains(policy); }) ? Told::kShut : Told::kHolds;
-  return warned([&](const std::string& text) { return Names(probe, text); }) ? Told::kHolds : Told::kOpen;
+  return warned([&](const std::string& text) { return NamesItsRule(probe, text); }) ? Told::kHolds : Told::kOpen;
 }
 
 }  // namespace rempart::rules

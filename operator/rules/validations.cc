@@ -107,7 +107,7 @@ Bool OfEach(const Rule& rule, const Subject& subject) {
 
 // Each list is gone through once, as it is: a list of what is asked for would have to be made first. Lists of which the
 // same is asked are one.
-std::vector<Loop> Joined(std::vector<Loop> loops) {
+std::vector<Loop> JoinedLoops(std::vector<Loop> loops) {
   std::vector<Loop> joined;
   for (Loop& loop : loops) {
     const auto same =
@@ -148,7 +148,7 @@ std::string AllHold(const Rules& rules) {
         same->of_each = same->of_each && of_each;
     }
   }
-  for (const Loop& loop : Joined(std::move(loops))) add(AllOf(loop.list, loop.of_each));
+  for (const Loop& loop : JoinedLoops(std::move(loops))) add(AllOf(loop.list, loop.of_each));
   return parts == 1 ? all : fmt::format("({})", all);
 }
 
@@ -171,7 +171,7 @@ bool AskOfTheNamespace(const Rules& rules, const Bool& free) {
 bool IsConstant(const Rule& rule) { return rule.subjects.empty() || !rule.shown.node; }
 
 // The values that are against a rule of a list, as they are shown.
-std::string Found(const Rule& rule) {
+std::string FoundText(const Rule& rule) {
   const std::string shown = ToCel(rule.shown);
   return fmt::format("{}.filter(it, !{}){}", ToCel(ValuesOf(rule)), ToCel(rule.holds),
                      shown == "it" ? "" : fmt::format(".map(it, {})", shown));
@@ -190,7 +190,7 @@ std::string SaidOf(const Rule& rule, api::RegionRules::Language language, const 
 // list to be of one type, and does not know that of what was found.
 std::string WhereBroken(const Rule& rule, api::RegionRules::Language language) {
   if (!IsConstant(rule) && IsOfSeveral(rule))
-    return fmt::format("[{}].filter(bad, bad.size() > 0).map(bad, [{}])", Found(rule),
+    return fmt::format("[{}].filter(bad, bad.size() > 0).map(bad, [{}])", FoundText(rule),
                        SaidOf(rule, language, "bad.join(\", \")", ", "));
   return fmt::format("({} ? [] : [[{}]])", Holds(rule),
                      IsConstant(rule)
@@ -242,7 +242,9 @@ Json Validation(const std::string& expression, const std::string& message, const
 
 Json ValidationOf(const Rule& rule, const Bool& free, api::RegionRules::Language language) {
   const std::string holds = OrFree(Holds(rule), free);
-  const auto found = [&] { return IsOfSeveral(rule) ? Found(rule) + ".join(\", \")" : WithValue(rule, rule.shown); };
+  const auto found = [&] {
+    return IsOfSeveral(rule) ? FoundText(rule) + ".join(\", \")" : WithValue(rule, rule.shown);
+  };
   const std::string says = IsConstant(rule) ? "" : SaidOf(rule, language, found(), " + ");
   return Validation(holds, MessageOf(rule, language, "", ""), says);
 }

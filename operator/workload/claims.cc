@@ -9,13 +9,12 @@
 #include <string_view>
 #include <utility>
 
+#include "operator/api/names.h"
 #include "operator/workload/json_access.h"
 #include "operator/workload/remake.h"
 
 namespace rempart::workload {
 namespace {
-
-constexpr kube::Resource kClaims{"", "v1", "persistentvolumeclaims", "PersistentVolumeClaim", true};
 
 std::string StorageOf(const Json& claim) {
   return TextAt(Member(Member(Member(claim, "spec"), "resources"), "requests"), "storage");
@@ -79,10 +78,11 @@ std::vector<SmallClaim> SmallerThanDeclared(const api::TenantWorkload& workload,
 Result<std::vector<SmallClaim>> FindSmaller(kube::Api& api, const api::TenantWorkload& workload,
                                             const std::string& selector, std::stop_token stop) {
   const std::string doing = "look at volume claims of " + workload.meta.key.ToString();
-  const auto reply = api.Do({.method = "GET",
-                             .target = kClaims.Path(workload.meta.key.ns) + "?labelSelector=" + kube::Escape(selector),
-                             .doing = doing},
-                            std::move(stop));
+  const auto reply =
+      api.Do({.method = "GET",
+              .target = api::kClaims.Path(workload.meta.key.ns) + "?labelSelector=" + kube::Escape(selector),
+              .doing = doing},
+             std::move(stop));
   if (!reply) return Fail(Error(reply.error()));
   const auto list = ParseJson(reply->body);
   if (!list) return Fail(Error(list.error()).While(doing));

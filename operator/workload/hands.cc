@@ -40,7 +40,7 @@ struct Step {
   bool item = false;
 };
 
-std::string NameOf(const Json& item) {
+std::string NameOfItem(const Json& item) {
   for (const char* key : {"name", "uid", "topologyKey"})
     if (std::string name = TextAt(&item, key); !name.empty()) return name;
   return {};
@@ -78,7 +78,7 @@ class Comparison {
     path_.pop_back();
   }
   static bool Named(const Json& list) {
-    return std::ranges::all_of(list, [](const Json& item) { return !NameOf(item).empty(); });
+    return std::ranges::all_of(list, [](const Json& item) { return !NameOfItem(item).empty(); });
   }
   void Members(const Json& before, const Json& after) {
     std::set<std::string> names;
@@ -89,9 +89,9 @@ class Comparison {
   void Items(const Json& before, const Json& after) {
     std::set<std::string> names;
     for (const auto* list : {&before, &after})
-      for (const auto& item : *list) names.insert(NameOf(item));
+      for (const auto& item : *list) names.insert(NameOfItem(item));
     const auto find = [](const Json& list, const std::string& name) {
-      const auto found = std::ranges::find_if(list, [&](const Json& item) { return NameOf(item) == name; });
+      const auto found = std::ranges::find_if(list, [&](const Json& item) { return NameOfItem(item) == name; });
       return found == list.end() ? Json() : *found;
     };
     for (const auto& name : names) Within({name, true}, find(before, name), find(after, name));
@@ -125,7 +125,7 @@ bool Owns(const Json* fields, std::span<const Step> path) {
     } else {
       for (const auto& [key, value] : fields->items()) {
         const auto keys = key.starts_with("k:") ? ParseJson(key.substr(2)) : Result<Json>(Json());
-        if (keys && NameOf(*keys) == name) next = &value;
+        if (keys && NameOfItem(*keys) == name) next = &value;
       }
     }
     fields = next;

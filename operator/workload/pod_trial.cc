@@ -15,7 +15,7 @@ namespace rempart::workload {
 namespace {
 
 using Kind = api::ChildKind;
-using Do = TrialPlan::Do;
+using Trial = TrialPlan::Do;
 
 // Controllers are given this long to make pods; then it is asked, and again after twice as long each time.
 constexpr Duration kFirstPause = std::chrono::seconds(3);
@@ -128,12 +128,12 @@ std::int64_t FirstOrdinal(const Json& stateful_set) {
 
 TrialPlan PlanTrial(const WorkloadObservation& observed, const api::Child* child, bool made, const TrialMemory& before,
                     MonoTime now) {
-  TrialPlan enough{Do::kNothing, {.begun = true}};
+  TrialPlan enough{Trial::kNothing, {.begun = true}};
   if (!child || child->meta.deleting || observed.workload->meta.deleting) return enough;
   const SaidBefore said = before.begun ? SaidBefore{} : ReadSaid(*observed.workload);
   const bool refused = before.was_refused || said.refused;
 
-  TrialPlan plan{Do::kWait, before};
+  TrialPlan plan{Trial::kWait, before};
   TrialMemory& memory = plan.memory;
   if (std::string version = VersionOf(child->meta); memory.child != version)
     memory = {.begun = true, .was_refused = refused, .child = std::move(version)};
@@ -142,7 +142,7 @@ TrialPlan PlanTrial(const WorkloadObservation& observed, const api::Child* child
     case Pods::kEnough:
       return enough;
     case Pods::kNotLookedAt:
-      plan.what = Do::kNothing;
+      plan.what = Trial::kNothing;
       return plan;
     case Pods::kTooFew:
       break;
@@ -154,7 +154,7 @@ TrialPlan PlanTrial(const WorkloadObservation& observed, const api::Child* child
     memory.region = std::move(region);
   }
   memory.known.stands = Stands(memory, now);
-  if (now >= *memory.ask_at) plan.what = Do::kAsk;
+  if (now >= *memory.ask_at) plan.what = Trial::kAsk;
   return plan;
 }
 

@@ -14,7 +14,6 @@
 namespace rempart::workload {
 namespace {
 
-constexpr kube::Resource kClaims{"", "v1", "persistentvolumeclaims", "PersistentVolumeClaim", true};
 // A webhook may take its time, and a worker waits for it.
 constexpr std::chrono::seconds kLongestTrial{10};
 
@@ -57,10 +56,10 @@ Result<std::optional<Refusal>> TryPods(kube::Api& api, const WorkloadObservation
   if (!answer || *answer || child.kind != api::ChildKind::kStatefulSet) return answer;
   for (const Json& claim : ClaimsOf(*stored, FirstMissing(observed, *stored))) {
     const std::string name = TextAt(Member(claim, "metadata"), "name");
-    const auto there = kube::ListOne(api, kClaims, {child.meta.key.ns, name}, stop);
+    const auto there = kube::ListOne(api, api::kClaims, {child.meta.key.ns, name}, stop);
     if (there) continue;  // and is not made again
     if (there.error().kind != ErrorKind::kNotFound) return Fail(Error(there.error()));
-    answer = Try(api, kClaims, claim, stop);
+    answer = Try(api, api::kClaims, claim, stop);
     if (answer && *answer) (*answer)->text.insert(0, name + ": ");
     if (!answer || *answer) return answer;
   }

@@ -37,4 +37,8 @@ inline std::string TakeReason() {
 inline const unsigned char* Bytes(const char* text) { return reinterpret_cast<const unsigned char*>(text); }
 inline unsigned char* Bytes(char* text) { return reinterpret_cast<unsigned char*>(text); }
 
+inline constexpr int kMinRsaBits = 2048;
+
+inline constexpr int kMaxRsaBits = 8192;
+
 }  // namespace rempart::crypto

@@ -21,8 +21,6 @@ namespace rempart::crypto {
 
 namespace {
 
-constexpr int kMinRsaBits = 2048;
-constexpr int kMaxRsaBits = 8192;
 constexpr int kMaxExponentBits = 64;  // more cost time and gain nothing; OpenSSL's own limit for large keys
 constexpr std::string_view kAccepted = "give an Ed25519, ECDSA P-256, ECDSA P-384 or RSA key (2048 to 8192 bits)";
 

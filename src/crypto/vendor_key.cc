@@ -17,11 +17,10 @@ namespace rempart::crypto {
 
 namespace {
 
-constexpr int kMinRsaBits = 2048;
-constexpr int kMaxRsaBits = 8192;
-constexpr std::string_view kAccepted = "give an ECDSA key on P-256, P-384 or P-521, or an RSA key of 2048 to 8192 bits";
+constexpr std::string_view kAcceptedOfVendors =
+    "give an ECDSA key on P-256, P-384 or P-521, or an RSA key of 2048 to 8192 bits";
 
-Error Refused(const std::string& found) { return Error::Invalid(fmt::format("{}: {}", found, kAccepted)); }
+Error NoVendorKey(const std::string& found) { return Error::Invalid(fmt::format("{}: {}", found, kAcceptedOfVendors)); }
 
 // "" for a curve that is none of ours.
 std::string DigestOfCurve(const EVP_PKEY* key) {
@@ -58,32 +57,32 @@ bool VerifyWith(EVP_PKEY* key, const char* digest, bool rsa, std::string_view me
 
 Result<VendorKey> VendorKey::FromPem(std::string_view pem) {
   if (pem.size() > kMaxPublicKeyPem)
-    return Fail(Refused(fmt::format("{} bytes, a public key's PEM has at most {}", pem.size(), kMaxPublicKeyPem)));
+    return Fail(NoVendorKey(fmt::format("{} bytes, a public key's PEM has at most {}", pem.size(), kMaxPublicKeyPem)));
   const PemBlock block = FindPem(pem);
   if (block.label.ends_with("PRIVATE KEY"))
     return Fail(Error::Invalid("this is a private key, which may now be known to others: give only its public half"));
   if (block.label != "PUBLIC KEY") {
-    return Fail(Refused(block.label.empty()
-                            ? "not one PEM block"
-                            : "a PEM block \"" + CleanText(block.label, 64) + "\" instead of \"PUBLIC KEY\""));
+    return Fail(NoVendorKey(block.label.empty()
+                                ? "not one PEM block"
+                                : "a PEM block \"" + CleanText(block.label, 64) + "\" instead of \"PUBLIC KEY\""));
   }
   ERR_clear_error();
   const BioPtr bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   KeyPtr key(PEM_read_bio_PUBKEY(bio.get(), nullptr, nullptr, nullptr));
-  if (key == nullptr) return Fail(Refused("a public key that cannot be read" + TakeReason()));
+  if (key == nullptr) return Fail(NoVendorKey("a public key that cannot be read" + TakeReason()));
   VendorKey made;
   if (EVP_PKEY_is_a(key.get(), "EC") == 1) {
     made.digest_ = DigestOfCurve(key.get());
     ERR_clear_error();
-    if (made.digest_.empty()) return Fail(Refused("an EC key on another curve"));
+    if (made.digest_.empty()) return Fail(NoVendorKey("an EC key on another curve"));
   } else if (EVP_PKEY_is_a(key.get(), "RSA") == 1) {
     const int bits = EVP_PKEY_get_bits(key.get());
-    if (bits < kMinRsaBits || bits > kMaxRsaBits) return Fail(Refused(fmt::format("an RSA key of {} bits", bits)));
+    if (bits < kMinRsaBits || bits > kMaxRsaBits) return Fail(NoVendorKey(fmt::format("an RSA key of {} bits", bits)));
     made.digest_ = "SHA256";
     made.rsa_ = true;
   } else {
     const char* name = EVP_PKEY_get0_type_name(key.get());
-    return Fail(Refused(fmt::format("a key of another algorithm ({})", name == nullptr ? "unknown" : name)));
+    return Fail(NoVendorKey(fmt::format("a key of another algorithm ({})", name == nullptr ? "unknown" : name)));
   }
   made.id_ = Sha256Hex(Der(key.get()));
   made.key_ = std::shared_ptr<EVP_PKEY>(std::move(key));

@@ -24,15 +24,15 @@ constexpr char kClosed[] = "the server closed the connection";
 
 std::string TextOf(int error) { return std::generic_category().message(error); }
 
-void Set(int fd, int level, int option, int value) { setsockopt(fd, level, option, &value, sizeof value); }
+void TrySet(int fd, int level, int option, int value) { setsockopt(fd, level, option, &value, sizeof value); }
 
 // Small messages leave at once, and a peer that is gone without a word is noticed within a minute.
 void SetOptions(int fd) {
-  Set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-  Set(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-  Set(fd, IPPROTO_TCP, TCP_KEEPIDLE, 30);
-  Set(fd, IPPROTO_TCP, TCP_KEEPINTVL, 10);
-  Set(fd, IPPROTO_TCP, TCP_KEEPCNT, 3);
+  TrySet(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+  TrySet(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  TrySet(fd, IPPROTO_TCP, TCP_KEEPIDLE, 30);
+  TrySet(fd, IPPROTO_TCP, TCP_KEEPINTVL, 10);
+  TrySet(fd, IPPROTO_TCP, TCP_KEEPCNT, 3);
 }
 
 }  // namespace

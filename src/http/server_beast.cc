@@ -26,7 +26,8 @@ using Tcp = asio::ip::tcp;
 using boost::system::error_code;
 
 constexpr char kPlainText[] = "text/plain; charset=utf-8";
-constexpr auto kFarewell = std::chrono::seconds(1);  // for a client that was refused to take the answer and to close
+constexpr auto kTimeToTakeRefusal =
+    std::chrono::seconds(1);  // for a client that was refused to take the answer and to close
 
 // One connection: requests one after the other until either side is done. Lives as long as an operation of it is under
 // way. Runs on the server's one thread, so nothing is locked.
@@ -116,7 +117,7 @@ class Session : public std::enable_shared_from_this<Session> {
     response_.keep_alive(keep_alive_);
     response_.content_length(reply.body.size());
     if (!head) response_.body() = std::move(reply.body);
-    StartTimer(timed_out_ ? kFarewell : limits_.request_time);
+    StartTimer(timed_out_ ? kTimeToTakeRefusal : limits_.request_time);
     bhttp::async_write(socket_, response_,
                        [self = shared_from_this()](error_code error, std::size_t) { self->OnWritten(error); });
   }
@@ -126,7 +127,7 @@ class Session : public std::enable_shared_from_this<Session> {
     if (keep_alive_) return Read();
     // Closing with something unread would reset the connection, and the answer might be lost with it.
     socket_.shutdown(Tcp::socket::shutdown_send, error);
-    StartTimer(kFarewell);
+    StartTimer(kTimeToTakeRefusal);
     Drain();
   }
 

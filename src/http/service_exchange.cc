@@ -22,7 +22,7 @@ using boost::system::error_code;
 
 constexpr std::size_t kSmallBody = 64 * 1024;
 
-std::string_view View(beast::string_view text) { return {text.data(), text.size()}; }
+std::string_view StdView(beast::string_view text) { return {text.data(), text.size()}; }
 void Wipe(std::string& text) { explicit_bzero(text.data(), text.size()); }
 
 }  // namespace
@@ -84,8 +84,8 @@ class ServedConnection::Incoming final : public bhttp::basic_parser<true> {
  private:
   void on_request_impl(bhttp::verb, beast::string_view method, beast::string_view target, int version,
                        error_code&) override {
-    request_.method = View(method);
-    std::string_view path = View(target);
+    request_.method = StdView(method);
+    std::string_view path = StdView(target);
     // "https://host/path", as proxies are asked (RFC 9112, section 3.2.2)
     if (const auto scheme = path.find("://"); !path.starts_with('/') && scheme != path.npos)
       path.remove_prefix(std::min(path.find('/', scheme + 3), path.size()));
@@ -99,13 +99,14 @@ class ServedConnection::Incoming final : public bhttp::basic_parser<true> {
   void on_field_impl(bhttp::field field, beast::string_view name, beast::string_view value,
                      error_code& error) override {
     if (is_header_done()) return;  // what trails the body is left out
-    if (field == bhttp::field::transfer_encoding && !SameIgnoringCase(View(value), "chunked"))
+    if (field == bhttp::field::transfer_encoding && !SameIgnoringCase(StdView(value), "chunked"))
       return Refuse(400, "Transfer-Encoding can only be chunked", error);
     if (field == bhttp::field::expect) {
-      if (!SameIgnoringCase(View(value), "100-continue")) return Refuse(417, "Expect can only be 100-continue", error);
+      if (!SameIgnoringCase(StdView(value), "100-continue"))
+        return Refuse(417, "Expect can only be 100-continue", error);
       asks_ = !old_;
     }
-    request_.headers.emplace_back(View(name), View(value));
+    request_.headers.emplace_back(StdView(name), StdView(value));
   }
 
   void on_header_impl(error_code&) override {}
@@ -115,14 +116,14 @@ class ServedConnection::Incoming final : public bhttp::basic_parser<true> {
   }
 
   std::size_t on_body_impl(beast::string_view piece, error_code& error) override {
-    OnPiece(View(piece), error);
+    OnPiece(StdView(piece), error);
     return piece.size();
   }
 
   void on_chunk_header_impl(std::uint64_t, beast::string_view, error_code&) override {}
 
   std::size_t on_chunk_body_impl(std::uint64_t, beast::string_view piece, error_code& error) override {
-    OnPiece(View(piece), error);
+    OnPiece(StdView(piece), error);
     return piece.size();
   }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "src/base/json.h"
+#include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/base/text.h"
 #include "src/kube/api.h"
@@ -22,7 +23,7 @@ constexpr std::size_t kMaxCauses = 1024;
 constexpr std::size_t kMaxCause = 240;
 constexpr std::size_t kMaxStrangeBody = 200;
 constexpr std::chrono::seconds kShortestWait{1};
-constexpr std::chrono::seconds kLongestWait{60};
+constexpr std::chrono::seconds kLongestRetryAfter{60};
 
 ErrorKind KindOf(int status) {
   switch (status) {
@@ -51,7 +52,7 @@ std::optional<std::int64_t> ParseSeconds(std::string_view text) {
   if (text.empty() || text.find_first_not_of("0123456789") != std::string_view::npos) return std::nullopt;
   std::int64_t seconds = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), seconds);
-  return error == std::errc() ? seconds : std::int64_t{kLongestWait.count()};  // too many digits: bounded anyway
+  return error == std::errc() ? seconds : std::int64_t{kLongestRetryAfter.count()};  // too many digits: bounded anyway
 }
 
 // RFC 9110, section 5.6.7: the fixed form and the two old ones that a recipient must take.
@@ -83,13 +84,13 @@ std::optional<WallTime> ParseHttpDate(const std::string& text) {
 }
 
 std::optional<std::chrono::milliseconds> Bounded(Duration wish) {
-  return std::chrono::ceil<std::chrono::milliseconds>(std::clamp<Duration>(wish, kShortestWait, kLongestWait));
+  return std::chrono::ceil<std::chrono::milliseconds>(std::clamp<Duration>(wish, kShortestWait, kLongestRetryAfter));
 }
 
 std::optional<std::chrono::milliseconds> RetryAfter(const http::Headers& headers, const Json* details, WallTime now) {
   if (const std::string* value = http::Find(headers, "Retry-After")) {
     if (const auto seconds = ParseSeconds(*value)) {
-      return Bounded(std::chrono::seconds(std::min<std::int64_t>(*seconds, kLongestWait.count())));
+      return Bounded(std::chrono::seconds(std::min<std::int64_t>(*seconds, kLongestRetryAfter.count())));
     }
     if (const auto date = ParseHttpDate(*value)) return Bounded(*date - now);
   }
@@ -98,12 +99,8 @@ std::optional<std::chrono::milliseconds> RetryAfter(const http::Headers& headers
   if (seconds == details->end() || !seconds->is_number_integer() || seconds->get<std::int64_t>() <= 0) {
     return std::nullopt;
   }
-  return Bounded(std::chrono::seconds(std::min<std::int64_t>(seconds->get<std::int64_t>(), kLongestWait.count())));
-}
-
-std::string Text(const Json& object, const char* name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
+  return Bounded(
+      std::chrono::seconds(std::min<std::int64_t>(seconds->get<std::int64_t>(), kLongestRetryAfter.count())));
 }
 
 // The server writes a refused value out in full, kilobytes of it, before it says what is wrong with it ("Invalid value:
@@ -115,7 +112,7 @@ void ShortenCauses(std::string& message, const Json& details, std::size_t longes
   if (causes == details.end() || !causes->is_array()) return;
   for (std::size_t i = 0; i < std::min(causes->size(), kMostCauses); ++i) {
     const Json& cause = (*causes)[i];
-    const std::string why = cause.is_object() ? Text(cause, "message") : "";
+    const std::string why = cause.is_object() ? MemberText(cause, "message") : "";
     const auto at = why.size() > kMaxCause ? message.find(why) : std::string::npos;
     if (at == std::string::npos) continue;
     std::size_t tail = why.size() - kMaxCause / 2;
@@ -133,7 +130,7 @@ std::string Causes(const Json& details, const std::string& message) {
   std::string out;
   for (const Json& cause : *causes) {
     if (!cause.is_object()) continue;
-    const std::string why = Text(cause, "message"), field = Text(cause, "field");
+    const std::string why = MemberText(cause, "message"), field = MemberText(cause, "field");
     if (why.empty() || message.find(why) != std::string::npos) continue;
     out += (out.empty() ? "" : "; ") + (field.empty() ? why : field + ": " + why);
     if (out.size() > kMaxCauses) break;
@@ -147,14 +144,14 @@ Error ErrorFromStatus(int http_status, const http::Headers& headers, std::string
   Error error{KindOf(http_status), "the server answered " + std::to_string(http_status)};
   error.http_status = http_status;
   const Result<Json> json = ParseJson(body, {.max_bytes = 1024 * 1024, .max_depth = 32});
-  if (!json || !json->is_object() || Text(*json, "kind") != "Status") {
+  if (!json || !json->is_object() || MemberText(*json, "kind") != "Status") {
     const std::string said = Printable(body.substr(0, 4 * kMaxStrangeBody), kMaxStrangeBody);
     if (!said.empty()) error.message += ": " + said;
     error.retry_after = RetryAfter(headers, nullptr, now);
     return error;
   }
-  const std::string message = Text(*json, "message");
-  error.reason = Printable(Text(*json, "reason"), 128);
+  const std::string message = MemberText(*json, "message");
+  error.reason = Printable(MemberText(*json, "reason"), 128);
   const auto found = json->find("details");
   const Json* details = found != json->end() && found->is_object() ? &*found : nullptr;
   const std::size_t longest = error.kind == ErrorKind::kDenied ? kMaxRefusal : kMaxMessage;

@@ -4,27 +4,17 @@
 #include <string>
 #include <vector>
 
+#include "src/base/json_members.h"
 #include "src/kube/api.h"
 #include "src/kube/decode.h"
 
 namespace rempart::kube {
 namespace {
 
-const Json* Member(const Json& object, const char* key) {
-  if (!object.is_object()) return nullptr;
-  const auto it = object.find(key);
-  return it == object.end() ? nullptr : &*it;
-}
-
-std::string Text(const Json& object, const char* key) {
-  const Json* member = Member(object, key);
-  return member && member->is_string() ? member->get<std::string>() : "";
-}
-
 bool IsOurs(const Json& entry) {
-  return Text(entry, "manager") == kFieldManager && Text(entry, "operation") == "Apply";
+  return MemberText(entry, "manager") == kFieldManager && MemberText(entry, "operation") == "Apply";
 }
-bool OfSubresource(const Json& entry) { return !Text(entry, "subresource").empty(); }
+bool OfSubresource(const Json& entry) { return !MemberText(entry, "subresource").empty(); }
 
 // In FieldsV1, labels are "f:<key>".
 bool OfOurs(std::string_view label_field, std::string_view our_labels) {
@@ -38,11 +28,11 @@ Json TakeGoverned(Json& fields, std::string_view our_labels) {
     into[key] = std::move(from[key]);
     from.erase(key);
   };
-  if (Member(fields, "f:spec")) take(fields, "f:spec", taken);
-  if (!Member(fields, "f:metadata")) return taken;
+  if (FindMember(fields, "f:spec")) take(fields, "f:spec", taken);
+  if (!FindMember(fields, "f:metadata")) return taken;
   Json& metadata = fields["f:metadata"];
-  if (Member(metadata, "f:ownerReferences")) take(metadata, "f:ownerReferences", taken["f:metadata"]);
-  if (const Json* labels = Member(metadata, "f:labels"); labels && labels->is_object()) {
+  if (FindMember(metadata, "f:ownerReferences")) take(metadata, "f:ownerReferences", taken["f:metadata"]);
+  if (const Json* labels = FindMember(metadata, "f:labels"); labels && labels->is_object()) {
     std::vector<std::string> keys;
     for (const auto& [key, value] : labels->items())
       if (OfOurs(key, our_labels)) keys.push_back(key);
@@ -60,7 +50,7 @@ Json GiveBack(Json& taken, const Json* mine, std::vector<std::string>& path, con
     if (key != ".") keys.push_back(key);
   for (const auto& key : keys) {
     path.push_back(key);
-    const Json* here = mine ? Member(*mine, key.c_str()) : nullptr;
+    const Json* here = mine ? FindMember(*mine, key.c_str()) : nullptr;
     if (left(path)) {
       given[key] = std::move(taken[key]);
       taken.erase(key);
@@ -92,7 +82,7 @@ Result<Json> ReadEntries(View managed_fields) {
   auto entries = ParseAnswerJson(managed_fields.Minified());
   if (!entries) return entries;
   for (Json& entry : *entries)
-    if (Member(entry, "fieldsV1")) MakeLeaves(entry["fieldsV1"]);
+    if (FindMember(entry, "fieldsV1")) MakeLeaves(entry["fieldsV1"]);
   return entries;
 }
 
@@ -136,10 +126,10 @@ Result<Json> TakeOwnershipPatch(std::string_view object_json, std::string_view o
     if (&entry == ours) continue;
     Json rest = entry;
     Json governed =
-        OfSubresource(entry) || !Member(entry, "fieldsV1") ? Json() : TakeGoverned(rest["fieldsV1"], our_labels);
+        OfSubresource(entry) || !FindMember(entry, "fieldsV1") ? Json() : TakeGoverned(rest["fieldsV1"], our_labels);
     if (left && ours && !governed.is_null()) {
       std::vector<std::string> path;
-      Unite(rest["fieldsV1"], GiveBack(governed, Member(*ours, "fieldsV1"), path, left));
+      Unite(rest["fieldsV1"], GiveBack(governed, FindMember(*ours, "fieldsV1"), path, left));
       if (governed.empty()) governed = nullptr;
     }
     Unite(taken, governed);

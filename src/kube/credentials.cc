@@ -10,17 +10,17 @@
 #include "src/base/read_file.h"
 #include "src/kube/base64.h"
 #include "src/kube/kubeconfig.h"
+#include "src/kube/kubeconfig_parse.h"
 
 namespace rempart::kube {
 namespace {
 
 constexpr std::size_t kMaxTokenBytes = 64 * 1024;
-constexpr std::size_t kMaxPemBytes = 1024 * 1024;
 constexpr Duration kTokenFileAge = std::chrono::minutes(1);
 constexpr Duration kPluginPause = std::chrono::seconds(5);
 
 // What may stand in a header: visible ASCII.
-bool IsTokenText(const std::string& token) {
+bool IsUsableToken(const std::string& token) {
   return !token.empty() && std::all_of(token.begin(), token.end(), [](char c) { return c > 0x20 && c < 0x7F; });
 }
 
@@ -98,7 +98,7 @@ class TokenFile final : public Credentials {
     Result<std::string> text = ReadFile(path_, kMaxTokenBytes);
     if (!text) return Fail(std::move(text.error()).While("token file"));
     while (!text->empty() && std::string_view(" \t\r\n").contains(text->back())) text->pop_back();
-    if (!IsTokenText(*text)) return Fail(Error::Invalid("token file " + path_ + " holds no token"));
+    if (!IsUsableToken(*text)) return Fail(Error::Invalid("token file " + path_ + " holds no token"));
     return text;
   }
 
@@ -137,7 +137,7 @@ Result<PluginCredential> ReadExecCredential(const std::string& text, const ExecP
 
   PluginCredential credential;
   const std::string token = member(*status, "token");
-  if (!token.empty() && !IsTokenText(token)) return refuse("a token with characters that no token has");
+  if (!token.empty() && !IsUsableToken(token)) return refuse("a token with characters that no token has");
   if (!token.empty()) credential.header = "Bearer " + token;
   credential.identity.certificate_pem = member(*status, "clientCertificateData");
   credential.identity.key_pem = member(*status, "clientKeyData");

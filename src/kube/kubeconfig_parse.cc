@@ -19,7 +19,6 @@
 namespace rempart::kube {
 namespace {
 
-constexpr std::size_t kMaxPemBytes = 1024 * 1024;
 constexpr std::string_view kExecExtension = "client.authentication.k8s.io/exec";
 
 // One named entry and where it was: relative paths in it start from its file's directory.

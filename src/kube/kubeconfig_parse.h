@@ -37,4 +37,6 @@ std::optional<Result<Config>> LoadInCluster(const LoadOptions& options, const Ge
 // "https://host[:port][/path]" -> origin with port, and path without trailing slash. `where` names the field.
 Status SplitServer(const std::string& url, const std::string& where, Config& config);
 
+inline constexpr std::size_t kMaxPemBytes = 1024 * 1024;
+
 }  // namespace rempart::kube

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "src/base/json.h"
+#include "src/base/json_members.h"
 #include "src/kube/decode.h"
 
 namespace rempart::kube {
@@ -13,19 +14,8 @@ namespace {
 
 constexpr int kMaxReleaseAttempts = 3;
 
-const Json* Member(const Json& object, const char* name) {
-  if (!object.is_object()) return nullptr;
-  const auto found = object.find(name);
-  return found == object.end() ? nullptr : &*found;
-}
-
-std::string Text(const Json& object, const char* name) {
-  const Json* value = Member(object, name);
-  return value != nullptr && value->is_string() ? value->get<std::string>() : std::string();
-}
-
 std::int64_t Integer(const Json& object, const char* name) {
-  const Json* value = Member(object, name);
+  const Json* value = FindMember(object, name);
   return value != nullptr && value->is_number_integer() ? value->get<std::int64_t>() : 0;
 }
 
@@ -45,23 +35,23 @@ Json& SpecOf(Json& lease) {
 Result<LeaseView> DecodeLease(const std::string& json) {
   const Result<Json> lease = ParseAnswerJson(json);
   if (!lease) return Fail(Error(lease.error()).While("lease"));
-  const Json* metadata = Member(*lease, "metadata");
-  if (Text(*lease, "kind") != "Lease" || metadata == nullptr) return Fail(Error::Invalid("lease: not a Lease"));
+  const Json* metadata = FindMember(*lease, "metadata");
+  if (MemberText(*lease, "kind") != "Lease" || metadata == nullptr) return Fail(Error::Invalid("lease: not a Lease"));
   LeaseView view;
   view.exists = true;
-  const std::string version = Text(*metadata, "resourceVersion");
+  const std::string version = MemberText(*metadata, "resourceVersion");
   const auto [end, error] = std::from_chars(version.data(), version.data() + version.size(), view.resource_version);
   if (error != std::errc() || end != version.data() + version.size()) {
     return Fail(Error::Invalid("lease: metadata.resourceVersion is no number"));
   }
-  const Json* spec = Member(*lease, "spec");
+  const Json* spec = FindMember(*lease, "spec");
   if (spec == nullptr) return view;
-  view.holder = Text(*spec, "holderIdentity");
+  view.holder = MemberText(*spec, "holderIdentity");
   // More than a week is nobody's lease: the sum of times must stay countable.
   view.duration = std::chrono::seconds(std::clamp<std::int64_t>(Integer(*spec, "leaseDurationSeconds"), 0, 604'800));
   view.transitions = std::clamp<std::int64_t>(Integer(*spec, "leaseTransitions"), 0, 1'000'000'000);
-  if (const auto time = ParseTime(Text(*spec, "acquireTime"))) view.acquired = *time;
-  if (const auto time = ParseTime(Text(*spec, "renewTime"))) view.renewed = *time;
+  if (const auto time = ParseTime(MemberText(*spec, "acquireTime"))) view.acquired = *time;
+  if (const auto time = ParseTime(MemberText(*spec, "renewTime"))) view.renewed = *time;
   return view;
 }
 
@@ -170,7 +160,7 @@ bool LeaseMachine::Take(const std::string& lease_json, MonoTime now) {
   Result<LeaseView> view = DecodeLease(lease_json);
   if (!view) return false;
   Result<Json> lease = ParseAnswerJson(lease_json);
-  const Json* spec = Member(*lease, "spec");
+  const Json* spec = FindMember(*lease, "spec");
   std::string text = spec == nullptr ? "" : spec->dump();
   // Only the spec counts: who changes its labels does not renew it.
   if (!view_.exists || text != spec_) unchanged_since_ = now;

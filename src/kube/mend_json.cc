@@ -60,11 +60,11 @@ bool IsFirstHalf(std::optional<unsigned> unit) { return unit && *unit >= 0xd800 
 bool IsSecondHalf(std::optional<unsigned> unit) { return unit && *unit >= 0xdc00 && *unit < 0xe000; }
 
 // An escape at the front: how much of the text it is, and whether it can stay.
-struct Escape {
+struct EscapeSequence {
   std::size_t size;
   bool whole = true;
 };
-Escape EscapeAt(std::string_view text) {
+EscapeSequence EscapeAt(std::string_view text) {
   const auto unit = UnitAt(text);
   if (IsFirstHalf(unit) && IsSecondHalf(UnitAt(text.substr(kEscapedUnit)))) return {2 * kEscapedUnit};
   if (IsFirstHalf(unit) || IsSecondHalf(unit)) return {kEscapedUnit, false};
@@ -78,7 +78,8 @@ void AppendString(std::string_view text, std::string& mended) {
     text.remove_prefix(static_cast<std::size_t>(plain - text.begin()));
     if (text.empty()) return;
     const std::size_t length = LengthOfCharacter(text);
-    const Escape taken = text[0] == '\\' ? EscapeAt(text) : Escape{std::max<std::size_t>(length, 1), length != 0};
+    const EscapeSequence taken =
+        text[0] == '\\' ? EscapeAt(text) : EscapeSequence{std::max<std::size_t>(length, 1), length != 0};
     mended += taken.whole ? text.substr(0, taken.size) : kReplacement;
     text.remove_prefix(taken.size);
   }

@@ -7,7 +7,7 @@ namespace rempart::kube {
 
 namespace {
 
-std::optional<WatchEvent::Type> TypeOf(std::string_view text) {
+std::optional<WatchEvent::Type> EventTypeOf(std::string_view text) {
   if (text == "ADDED") return WatchEvent::Type::kAdded;
   if (text == "MODIFIED") return WatchEvent::Type::kModified;
   if (text == "DELETED") return WatchEvent::Type::kDeleted;
@@ -55,7 +55,7 @@ struct WatchDecoder::Impl {
     if (IsBlank(line)) return {};
     auto event = document.ParseAnswer(line);
     if (!event) return Fail(std::move(event).error().While("read a watch event"));
-    auto type = TypeOf((*event)["type"].Str());
+    auto type = EventTypeOf((*event)["type"].Str());
     if (!type)
       return Fail(Error::Invalid("read a watch event: type is none of ADDED, MODIFIED, DELETED, BOOKMARK, ERROR"));
     View object = (*event)["object"];

@@ -5,6 +5,8 @@
 #include <functional>
 #include <optional>
 
+#include "src/manifest/yaml_scalars.h"
+
 namespace rempart::manifest {
 namespace {
 
@@ -44,8 +46,6 @@ std::optional<Step> TakeStep(std::string_view& path) {
   path.remove_prefix(bracket + 1);
   return Step{inside, IndexOf(inside)};
 }
-
-constexpr std::string_view kMerge = "<<";
 
 // Mappings that one look-up goes through: far more than people merge, and few enough that each of many objects may
 // merge the same long chain.

@@ -49,9 +49,10 @@ class CursorIterator {
 };
 
 // The parser's events -> TreeBuilder. False ends the parse.
-class Reader final : public Json::json_sax_t {
+class SaxReader final : public Json::json_sax_t {
  public:
-  Reader(const Cursor& cursor, const TreeLimits& limits, FieldLines* lines) : cursor_(cursor), tree_(limits, lines) {}
+  SaxReader(const Cursor& cursor, const TreeLimits& limits, FieldLines* lines)
+      : cursor_(cursor), tree_(limits, lines) {}
 
   bool null() override { return tree_.Scalar(nullptr, Line()); }
   bool boolean(bool value) override { return tree_.Scalar(value, Line()); }
@@ -99,7 +100,7 @@ std::expected<ReadValue, Unreadable> ReadJson(std::string_view text, const TreeL
   const char* const begin = text.data();
   Cursor cursor{begin, begin + text.size(), first_line, first_line};
   try {
-    Reader reader(cursor, limits, lines);
+    SaxReader reader(cursor, limits, lines);
     if (!Json::sax_parse(CursorIterator(&cursor), CursorIterator(), &reader, Json::input_format_t::json, false)) {
       return std::unexpected(Unreadable{cursor.line_before, reader.why().empty() ? "not well-formed" : reader.why()});
     }

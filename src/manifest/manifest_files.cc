@@ -20,9 +20,9 @@ bool IsManifestName(std::string_view name) {
 
 bool IsLeftOut(std::string_view name) { return name == ".git" || name.starts_with(".."); }
 
-class Collector {
+class FileCollector {
  public:
-  Collector(const std::function<Result<std::string>()>& read_stdin, const FileLimits& limits)
+  FileCollector(const std::function<Result<std::string>()>& read_stdin, const FileLimits& limits)
       : read_stdin_(read_stdin), limits_(limits) {}
 
   void Take(const std::string& path) {
@@ -113,7 +113,7 @@ class Collector {
 std::vector<ManifestFile> ReadManifestFiles(const std::vector<std::string>& paths,
                                             const std::function<Result<std::string>()>& read_stdin,
                                             const FileLimits& limits) {
-  Collector collector(read_stdin, limits);
+  FileCollector collector(read_stdin, limits);
   for (const std::string& path : paths) collector.Take(path);
   return std::move(collector).Done();
 }

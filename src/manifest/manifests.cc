@@ -9,13 +9,13 @@
 #include "src/base/encoding.h"
 #include "src/manifest/json_reader.h"
 #include "src/manifest/yaml.h"
+#include "src/manifest/yaml_scalars.h"
 
 namespace rempart::manifest {
 namespace {
 
 constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 constexpr std::string_view kUtf16Marks[] = {"\xFF\xFE", "\xFE\xFF"};  // little and big endian
-constexpr std::string_view kBlank = " \t\r\n";
 
 // "---" or "...", alone or before white space.
 bool IsMarker(std::string_view line, std::string_view marker) {

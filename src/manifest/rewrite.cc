@@ -20,7 +20,6 @@ namespace {
 using OrderedJson = nlohmann::ordered_json;
 
 constexpr std::size_t kMaxDepth = 200;  // deeper documents were not read
-constexpr std::string_view kBlank = " \t\r\n";
 
 // A value, and where it stands. Offsets are in bytes.
 struct Node {

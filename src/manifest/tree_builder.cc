@@ -4,11 +4,11 @@
 #include <string_view>
 
 #include "src/base/printable.h"
+#include "src/manifest/yaml_scalars.h"
 
 namespace rempart::manifest {
 namespace {
 
-constexpr std::string_view kMerge = "<<";
 constexpr std::size_t kShownKey = 60;
 
 // Bytes: what a value takes in memory, more or less.

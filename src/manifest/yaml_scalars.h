@@ -22,4 +22,8 @@ std::optional<std::string> KubernetesKey(const std::string& text);
 // The same for a value that stands for a key by an alias; nothing for what has values below it, too.
 std::optional<std::string> KubernetesKey(const Json& key);
 
+inline constexpr std::string_view kBlank = " \t\r\n";
+
+inline constexpr std::string_view kMerge = "<<";
+
 }  // namespace rempart::manifest

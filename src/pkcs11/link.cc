@@ -6,14 +6,13 @@
 
 #include "src/base/log.h"
 #include "src/base/printable.h"
+#include "src/pkcs11/module.h"
 #include "src/pkcs11/operations.h"
 #include "src/pkcs11/token_files.h"
 
 namespace rempart::pkcs11 {
 
 namespace {
-
-constexpr CK_ULONG kMaxSlots = 1024;
 
 std::string LabelOf(const CK_TOKEN_INFO& info) {
   const std::string_view padded(reinterpret_cast<const char*>(info.label), sizeof(info.label));

@@ -13,4 +13,8 @@ namespace rempart::pkcs11 {
 // holds, may still run its code. Errors: kInvalid.
 Result<const CK_FUNCTION_LIST*> LoadModule(const std::string& path);
 
+inline constexpr CK_ULONG kMaxSlots = 1024;
+
+inline unsigned char* Bytes(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
+
 }  // namespace rempart::pkcs11

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "src/pkcs11/module.h"
+
 namespace rempart::pkcs11 {
 
 namespace {
@@ -11,8 +13,6 @@ namespace {
 constexpr std::size_t kIdBytes = 16;
 // prime256v1, 1.2.840.10045.3.1.7, as DER
 constexpr std::string_view kP256{"\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07", 10};
-
-unsigned char* Bytes(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
 
 // Whether the module refuses what a template says, rather than to make the key.
 bool IsAboutTemplate(CK_RV value) {

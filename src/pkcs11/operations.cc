@@ -20,7 +20,7 @@ constexpr std::string_view kSpki{
     "\x30\x59\x30\x13\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07\x03\x42\x00", 26};
 
 // PKCS#11 knows no const. Some modules refuse a null pointer, even for no bytes.
-unsigned char* Bytes(std::string_view text) {
+unsigned char* InputBytes(std::string_view text) {
   static unsigned char none = 0;
   return text.data() == nullptr ? &none : reinterpret_cast<unsigned char*>(const_cast<char*>(text.data()));
 }
@@ -29,7 +29,7 @@ CK_GCM_PARAMS Gcm(unsigned char* iv, std::size_t iv_bytes, std::string_view asso
   return {.pIv = iv,
           .ulIvLen = iv_bytes,
           .ulIvBits = kIvBytes * 8,  // some want it said; Luna makes an IV of so many bits
-          .pAAD = associated.empty() ? nullptr : Bytes(associated),
+          .pAAD = associated.empty() ? nullptr : InputBytes(associated),
           .ulAADLen = associated.size(),
           .ulTagBits = kTagBytes * 8};
 }
@@ -56,14 +56,14 @@ Answer<std::string> Seal(const Session& s, CK_OBJECT_HANDLE key, IvSource source
   std::string sealed(kIvBytes + plaintext.size() + kTagBytes + 2 * kTagBytes, '\0');
   if (source == IvSource::kOurs) sealed.replace(0, kIvBytes, iv);
   const bool at_end = source == IvSource::kTheirsAtEnd;
-  CK_GCM_PARAMS gcm = Gcm(at_end ? nullptr : Bytes(sealed), at_end ? 0 : kIvBytes, associated);
+  CK_GCM_PARAMS gcm = Gcm(at_end ? nullptr : InputBytes(sealed), at_end ? 0 : kIvBytes, associated);
   CK_MECHANISM mechanism{CKM_AES_GCM, &gcm, sizeof(gcm)};
   if (const CK_RV value = s.module->C_EncryptInit(s.handle, &mechanism, key); value != CKR_OK) {
     return Refused("C_EncryptInit", value);
   }
   CK_ULONG size = sealed.size() - kIvBytes;
   const CK_RV value =
-      s.module->C_Encrypt(s.handle, Bytes(plaintext), plaintext.size(), Bytes(sealed) + kIvBytes, &size);
+      s.module->C_Encrypt(s.handle, InputBytes(plaintext), plaintext.size(), InputBytes(sealed) + kIvBytes, &size);
   if (value == CKR_DATA_LEN_RANGE) {
     return std::unexpected(Failure{
         Error::Invalid("the HSM does not encrypt " + std::to_string(plaintext.size()) + " bytes at once: send less"),
@@ -91,7 +91,7 @@ Answer<std::string> Open(const Session& s, CK_OBJECT_HANDLE key, std::string_vie
   if (sealed.size() < kIvBytes + kTagBytes) {
     return Decline(Error::Invalid("the ciphertext is too short to be one"));
   }
-  CK_GCM_PARAMS gcm = Gcm(Bytes(sealed), kIvBytes, associated);
+  CK_GCM_PARAMS gcm = Gcm(InputBytes(sealed), kIvBytes, associated);
   CK_MECHANISM mechanism{CKM_AES_GCM, &gcm, sizeof(gcm)};
   if (const CK_RV value = s.module->C_DecryptInit(s.handle, &mechanism, key); value != CKR_OK) {
     return Refused("C_DecryptInit", value);
@@ -99,7 +99,7 @@ Answer<std::string> Open(const Session& s, CK_OBJECT_HANDLE key, std::string_vie
   const std::string_view body = sealed.substr(kIvBytes);
   std::string plaintext(body.size(), '\0');  // SoftHSM wants room for the tag too
   CK_ULONG size = plaintext.size();
-  const CK_RV value = s.module->C_Decrypt(s.handle, Bytes(body), body.size(), Bytes(plaintext), &size);
+  const CK_RV value = s.module->C_Decrypt(s.handle, InputBytes(body), body.size(), InputBytes(plaintext), &size);
   if (SaysTampered(value)) return std::unexpected(Failure{NotOurs(), Standing::kSound, value});
   if (value != CKR_OK) return Refused("C_Decrypt", value);
   plaintext.resize(std::min<std::size_t>(size, plaintext.size()));
@@ -117,7 +117,7 @@ Answer<std::string> SignDigest(const Session& s, CK_OBJECT_HANDLE key, std::stri
   }
   std::array<unsigned char, 4 * kP256Bytes> raw{};
   CK_ULONG size = raw.size();
-  const CK_RV value = s.module->C_Sign(s.handle, Bytes(digest), digest.size(), raw.data(), &size);
+  const CK_RV value = s.module->C_Sign(s.handle, InputBytes(digest), digest.size(), raw.data(), &size);
   if (value != CKR_OK) return Refused("C_Sign", value);
   if (size != 2 * kP256Bytes) {
     return Decline(Error::Transient("the HSM's signature has " + std::to_string(size) + " bytes, not 64"));
@@ -128,7 +128,7 @@ Answer<std::string> SignDigest(const Session& s, CK_OBJECT_HANDLE key, std::stri
   BIGNUM* const s_part = BN_bin2bn(raw.data() + kP256Bytes, kP256Bytes, nullptr);
   ECDSA_SIG_set0(signature.get(), r, s_part);
   std::string der(80, '\0');
-  unsigned char* end = Bytes(der);
+  unsigned char* end = InputBytes(der);
   der.resize(static_cast<std::size_t>(i2d_ECDSA_SIG(signature.get(), &end)));
   return der;
 }

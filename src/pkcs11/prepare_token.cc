@@ -12,10 +12,6 @@
 namespace rempart::pkcs11 {
 namespace {
 
-constexpr CK_ULONG kMaxSlots = 1024;
-
-unsigned char* Bytes(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
-
 Status Expect(std::string_view function, CK_RV value) {
   return value == CKR_OK ? Status() : Fail(Refused(function, value).error().error);
 }
@@ -56,7 +52,7 @@ Result<std::optional<Place>> FindPlace(const CK_FUNCTION_LIST& module, const std
 }
 
 // A token that SoftHSM does not show may be the one whose keys tenants need.
-Error HasKeys(const std::string& folder, const std::string& label) {
+Error HasKeysError(const std::string& folder, const std::string& label) {
   return Error::Conflict("SoftHSM shows no token '" + label + "', but " + folder +
                          " has keys: no new token is made beside them. Where this is the token, put its token.object "
                          "back from a backup (docs/hsm.md); where it has another name, give that as --hsm-token; where "
@@ -97,7 +93,7 @@ Result<bool> PrepareToken(const std::string& module, const std::string& label,
   const auto place = FindPlace(**functions, padded);
   Result<bool> made = place ? Result<bool>(place->has_value()) : Fail(Error(place.error()));
   if (made && *made && !(*place)->begun) {
-    if (const std::string keys = files.WithKeys(); !keys.empty()) made = Fail(HasKeys(keys, label));
+    if (const std::string keys = files.WithKeys(); !keys.empty()) made = Fail(HasKeysError(keys, label));
   }
   if (made && *made) {
     if (Status done = Make(**functions, **place, padded, security_officer_pin, pin); !done)

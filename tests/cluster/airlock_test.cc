@@ -10,7 +10,7 @@
 #include "tests/support/supplier.h"
 #include "tests/unit/airlock/vectors.h"
 
-namespace rempart::test {
+namespace rempart::test::airlock_test {
 namespace {
 
 using airlock::test::Vector;
@@ -211,4 +211,4 @@ TEST_F(AirlockTest, AReleaseThatIsDeletedOnItsWayGivesWay) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::airlock_test

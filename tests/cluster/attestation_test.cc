@@ -8,7 +8,7 @@
 #include "tests/cluster/suite.h"
 #include "tests/support/checkout.h"
 
-namespace rempart::test {
+namespace rempart::test::attestation_test {
 namespace {
 
 const std::string kLabel{api::kNodeRegionLabel};
@@ -208,4 +208,4 @@ TEST_F(AttestationTest, BadOnesAreRefusedAtApply) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::attestation_test

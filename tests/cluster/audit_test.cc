@@ -5,7 +5,7 @@
 #include "operator/rules/probe_objects.h"
 #include "tests/cluster/gate_fixture.h"
 
-namespace rempart::test {
+namespace rempart::test::audit_test {
 namespace {
 
 class AuditTest : public GateTest {
@@ -218,4 +218,4 @@ TEST_F(AuditTest, WritesReportsOfTheCluster) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::audit_test

@@ -10,7 +10,7 @@
 #include "tests/cluster/gate_fixture.h"
 #include "tests/support/events.h"
 
-namespace rempart::test {
+namespace rempart::test::bare_pods_test {
 namespace {
 
 using ::testing::StartsWith;
@@ -230,4 +230,4 @@ TEST_F(BarePodsTest, LoadBalancersLeaveOutNodesAbroadUnlessOthersHaveSome) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::bare_pods_test

@@ -3,7 +3,7 @@
 #include "operator/rules/probe_objects.h"
 #include "tests/cluster/gate_fixture.h"
 
-namespace rempart::test {
+namespace rempart::test::claims_test {
 namespace {
 
 TEST_F(GateTest, AClaimIsBoundToAVolumeOfItsClass) {
@@ -31,4 +31,4 @@ TEST_F(GateTest, AClaimIsBoundToAVolumeOfItsClass) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::claims_test

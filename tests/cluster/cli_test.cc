@@ -7,7 +7,7 @@
 #include "tests/cluster/gate_fixture.h"
 #include "tests/support/checkout.h"
 
-namespace rempart::test {
+namespace rempart::test::cli_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -205,4 +205,4 @@ TEST_F(CliTest, WithoutAClusterNothingIsTold) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::cli_test

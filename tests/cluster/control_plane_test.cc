@@ -11,7 +11,7 @@
 #include "tests/support/checkout.h"
 #include "tests/support/cluster.h"
 
-namespace rempart::test {
+namespace rempart::test::control_plane_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -139,4 +139,4 @@ TEST_F(ControlPlane, SaysWhatIsWrongWithItsArguments) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::control_plane_test

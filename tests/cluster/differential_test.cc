@@ -18,7 +18,7 @@
 #include "tests/cluster/generator.h"
 #include "tests/support/shrink.h"
 
-namespace rempart::test {
+namespace rempart::test::differential_test {
 namespace {
 
 using rules::Gate;
@@ -290,4 +290,4 @@ TEST(Shrink, KeepsWhatMatters) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::differential_test

@@ -7,7 +7,7 @@
 
 #include "tests/cluster/gate_fixture.h"
 
-namespace rempart::test {
+namespace rempart::test::dry_run_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -43,4 +43,4 @@ TEST_F(DryRunTest, TellsNothingOfWhatIsAsItShouldBe) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::dry_run_test

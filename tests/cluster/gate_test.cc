@@ -11,7 +11,7 @@
 #include "operator/rules/rule.h"
 #include "tests/cluster/gate_fixture.h"
 
-namespace rempart::test {
+namespace rempart::test::gate_test {
 namespace {
 
 TEST_F(GateTest, EnforceRefusesByNameAndLetsTheRestThrough) {
@@ -560,4 +560,4 @@ TEST_F(GateTest, AClaimHasOneClass) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::gate_test

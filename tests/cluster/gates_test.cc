@@ -8,7 +8,7 @@
 #include "tests/support/monitoring.h"
 #include "tests/support/supplier.h"
 
-namespace rempart::test {
+namespace rempart::test::gates_test {
 namespace {
 
 using ::testing::AllOf;
@@ -161,4 +161,4 @@ TEST_F(GatesTest, WhatPrometheusCannotTellIsNeitherYesNorNo) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::gates_test

@@ -5,7 +5,7 @@
 #include "operator/rules/probe_objects.h"
 #include "tests/cluster/gate_fixture.h"
 
-namespace rempart::test {
+namespace rempart::test::guard_test {
 namespace {
 
 constexpr char kEnforce[] = "pod-security.kubernetes.io/enforce";
@@ -164,4 +164,4 @@ TEST_F(GuardTest, FollowTheModeAndGoWithTheRegion) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::guard_test

@@ -15,7 +15,7 @@
 #include "tests/support/self_signed.h"
 #include "tests/support/soft_hsm.h"
 
-namespace rempart::test {
+namespace rempart::test::keys_test {
 namespace {
 
 // What the chart gives rempart-keys.
@@ -291,4 +291,4 @@ TEST_F(KeysTest, TheSchemaSaysFieldAndFix) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::keys_test

@@ -7,7 +7,7 @@
 #include "operator/rules/kinds.h"
 #include "tests/cluster/suite.h"
 
-namespace rempart::test {
+namespace rempart::test::kinds_test {
 namespace {
 
 // Definitions that other tests install are not Kubernetes' own, and some are of kinds that nobody has to know.
@@ -49,4 +49,4 @@ TEST(KindsTest, AgreeWithTheApiServer) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::kinds_test

@@ -11,7 +11,7 @@
 #include "tests/cluster/suite.h"
 #include "tests/support/checkout.h"
 
-namespace rempart::test {
+namespace rempart::test::kubectl_test {
 namespace {
 
 using ::testing::AllOf;
@@ -276,4 +276,4 @@ TEST_F(KubectlTest, RolloutStatusOfChildrenOfEveryKind) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::kubectl_test

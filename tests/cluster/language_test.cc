@@ -4,7 +4,7 @@
 #include "tests/cluster/suite.h"
 #include "tests/support/events.h"
 
-namespace rempart::test {
+namespace rempart::test::language_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -74,4 +74,4 @@ INSTANTIATE_TEST_SUITE_P(All, LanguageTest,
                          [](const auto& each) { return std::string(each.param.test); });
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::language_test

@@ -5,7 +5,7 @@
 #include "operator/api/names.h"
 #include "tests/cluster/suite.h"
 
-namespace rempart::test {
+namespace rempart::test::odd_objects_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -93,4 +93,4 @@ TEST_F(OddObjectsTest, AChildIsPutRightWhateverItsManagedFieldsHold) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::odd_objects_test

@@ -7,7 +7,7 @@
 #include "tests/cluster/suite.h"
 #include "tests/support/events.h"
 
-namespace rempart::test {
+namespace rempart::test::other_hands_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -239,4 +239,4 @@ TEST_F(OtherHandsTest, AWorkloadIsReadyAfterAtMostThreeStatuses) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::other_hands_test

@@ -12,7 +12,7 @@
 #include "src/manifest/yaml.h"
 #include "tests/cluster/gate_fixture.h"
 
-namespace rempart::test {
+namespace rempart::test::pod_security_test {
 namespace {
 
 struct Fixture {
@@ -78,4 +78,4 @@ TEST_F(PodSecurityTest, FixturesGetTheVerdictsThatTheyDeclare) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::pod_security_test

@@ -8,7 +8,7 @@
 #include "operator/rules/policies.h"
 #include "tests/cluster/gate_fixture.h"
 
-namespace rempart::test {
+namespace rempart::test::probes_test {
 namespace {
 
 constexpr kube::Resource kServiceAccounts{"", "v1", "serviceaccounts", "ServiceAccount", true};
@@ -231,4 +231,4 @@ TEST_F(MutantTest, WithoutItsRuleEachGetsIn) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::probes_test

@@ -3,7 +3,7 @@
 
 #include "tests/support/checkout.h"
 
-namespace rempart::test {
+namespace rempart::test::profile_test {
 namespace {
 
 const std::string kLabel{api::kNodeRegionLabel};
@@ -103,4 +103,4 @@ TEST_F(ProfileTest, BadOnesAreRefusedAtApply) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::profile_test

@@ -4,7 +4,7 @@
 
 #include "tests/cluster/gate_fixture.h"
 
-namespace rempart::test {
+namespace rempart::test::refused_pods_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -122,4 +122,4 @@ TEST_F(RolloutTest, PodsThatLeaveALostNodeAreNoFailedRollout) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::refused_pods_test

@@ -8,7 +8,7 @@
 #include "operator/api/node_marks.h"
 #include "tests/cluster/suite.h"
 
-namespace rempart::test {
+namespace rempart::test::region_test {
 namespace {
 
 const std::string kLabel{api::kNodeRegionLabel};
@@ -335,4 +335,4 @@ TEST_F(RegionTest, AKubeletCannotLabelItsNode) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::region_test

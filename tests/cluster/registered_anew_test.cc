@@ -7,7 +7,7 @@
 #include "tests/cluster/suite.h"
 #include "tests/support/events.h"
 
-namespace rempart::test {
+namespace rempart::test::registered_anew_test {
 namespace {
 
 constexpr auto kGrace = 10s;
@@ -62,4 +62,4 @@ TEST_F(RegisteredAnewTest, ItsPodsGoAfterTheGraceAndOnlyWhereItIsElsewhere) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::registered_anew_test

@@ -7,7 +7,7 @@
 #include "operator/rules/probe_objects.h"
 #include "tests/cluster/suite.h"
 
-namespace rempart::test {
+namespace rempart::test::remake_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -127,4 +127,4 @@ TEST_F(RemakeTest, TheDeletionAloneKeepsTheClaimToo) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::remake_test

@@ -14,7 +14,7 @@
 #include "tests/cluster/generator.h"
 #include "tests/support/shrink.h"
 
-namespace rempart::test {
+namespace rempart::test::request_differential_test {
 namespace {
 
 using rules::Gate;
@@ -539,4 +539,4 @@ TEST_F(RequestDifferentialTest, WhoDoesItAndWhatWasBefore) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::request_differential_test

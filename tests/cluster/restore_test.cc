@@ -5,7 +5,7 @@
 
 #include "tests/cluster/suite.h"
 
-namespace rempart::test {
+namespace rempart::test::restore_test {
 namespace {
 
 using Milliseconds = std::chrono::milliseconds;
@@ -164,4 +164,4 @@ TEST_F(RestoreTest, EveryDeletedChildIsBackWithinASecond) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::restore_test

@@ -7,7 +7,7 @@
 #include "tests/cluster/gate_fixture.h"
 #include "tests/support/events.h"
 
-namespace rempart::test {
+namespace rempart::test::self_test_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -131,4 +131,4 @@ TEST_F(SelfTestTest, NamespacesInNoRegionAreCountedAndNamed) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::self_test_test

@@ -6,7 +6,7 @@
 
 #include "tests/cluster/suite.h"
 
-namespace rempart::test {
+namespace rempart::test::spread_test {
 namespace {
 
 using ::testing::Pair;
@@ -129,4 +129,4 @@ TEST_F(SpreadTest, AZoneThatTakesNoPodsKeepsNoneWaiting) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::spread_test

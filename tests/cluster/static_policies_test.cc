@@ -9,7 +9,7 @@
 #include "tests/cluster/gate_fixture.h"
 #include "tests/support/checkout.h"
 
-namespace rempart::test {
+namespace rempart::test::static_policies_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -84,4 +84,4 @@ TEST_F(StaticPoliciesTest, HoldWhereThereIsNothingElseOfOurs) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::static_policies_test

@@ -7,7 +7,7 @@
 #include "src/kube/apply.h"
 #include "tests/cluster/suite.h"
 
-namespace rempart::test {
+namespace rempart::test::workload_test {
 namespace {
 
 class WorkloadTest : public ClusterTest {
@@ -379,4 +379,4 @@ TEST_F(WorkloadTest, OperatorDryRunWritesNothing) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::workload_test

@@ -15,7 +15,7 @@
 #include "tests/support/any_json.h"
 #include "tests/support/cluster.h"
 
-namespace rempart::test {
+namespace rempart::test::damaged_test {
 namespace {
 
 using ::testing::AllOf, ::testing::HasSubstr;
@@ -358,4 +358,4 @@ TEST_F(DamagedResources, GetConditionsAndTheOthersAreLookedAfter) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::damaged_test

@@ -12,7 +12,7 @@
 #include "tests/support/events.h"
 #include "tests/support/fault_proxy.h"
 
-namespace rempart::test {
+namespace rempart::test::dry_run_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -229,4 +229,4 @@ TEST_F(DryRun, TellsEachPlanOnceAndWritesNothing) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::dry_run_test

@@ -9,7 +9,7 @@
 #include "tests/support/checkout.h"
 #include "tests/support/cluster.h"
 
-namespace rempart::test {
+namespace rempart::test::fail_over_test {
 namespace {
 
 constexpr kube::Resource kLeases{"coordination.k8s.io", "v1", "leases", "Lease", true};
@@ -92,4 +92,4 @@ TEST_F(FailOver, ALeaderThatStopsHandsItsLeaseOver) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::fail_over_test

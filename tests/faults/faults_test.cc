@@ -12,7 +12,7 @@
 #include "tests/faults/own_region.h"
 #include "tests/faults/reference.h"
 
-namespace rempart::test {
+namespace rempart::test::faults_test {
 namespace {
 
 struct FaultCase {
@@ -240,4 +240,4 @@ TEST(Stopped, WhileTheServerDoesNotAnswer) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::faults_test

@@ -9,7 +9,7 @@
 #include "tests/faults/own_region.h"
 #include "tests/support/checkout.h"
 
-namespace rempart::test {
+namespace rempart::test::gate_without_operator_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -151,4 +151,4 @@ INSTANTIATE_TEST_SUITE_P(Modes, GateWithoutOperator, ::testing::Values(Mode{"Sel
                          [](const auto& mode) { return std::string(mode.param.name); });
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::gate_without_operator_test

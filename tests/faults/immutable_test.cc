@@ -10,7 +10,7 @@
 #include "tests/support/events.h"
 #include "tests/support/fault_proxy.h"
 
-namespace rempart::test {
+namespace rempart::test::immutable_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -147,4 +147,4 @@ INSTANTIATE_TEST_SUITE_P(All, Immutable,
                          [](const auto& each) { return std::string(each.param.test); });
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::immutable_test

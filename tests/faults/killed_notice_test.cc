@@ -8,7 +8,7 @@
 #include "tests/support/monitoring.h"
 #include "tests/support/supplier.h"
 
-namespace rempart::test {
+namespace rempart::test::killed_notice_test {
 namespace {
 
 class KilledWhileItTells : public ::testing::Test {
@@ -70,4 +70,4 @@ TEST_F(KilledWhileItTells, NobodyIsToldTwice) {
 }
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::killed_notice_test

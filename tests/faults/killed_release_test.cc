@@ -8,7 +8,7 @@
 #include "tests/faults/own_region.h"
 #include "tests/support/supplier.h"
 
-namespace rempart::test {
+namespace rempart::test::killed_release_test {
 namespace {
 
 constexpr kube::Resource kReplicaSets{"apps", "v1", "replicasets", "ReplicaSet", true};
@@ -88,4 +88,4 @@ TEST_P(KilledInARelease, AfterEveryWrite) {
 INSTANTIATE_TEST_SUITE_P(Part, KilledInARelease, ::testing::Range(0, kParts));
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::killed_release_test

@@ -8,7 +8,7 @@
 #include "tests/faults/own_region.h"
 #include "tests/faults/reference.h"
 
-namespace rempart::test {
+namespace rempart::test::killed_test {
 namespace {
 
 // In parts, since each run takes seconds: hack/test gives each part a control plane of its own.
@@ -71,4 +71,4 @@ TEST_P(Killed, AfterEveryWrite) {
 INSTANTIATE_TEST_SUITE_P(Part, Killed, ::testing::Range(0, kParts));
 
 }  // namespace
-}  // namespace rempart::test
+}  // namespace rempart::test::killed_test

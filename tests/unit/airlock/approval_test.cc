@@ -4,7 +4,7 @@
 
 #include "src/crypto/private_key.h"
 
-namespace rempart::airlock {
+namespace rempart::airlock::approval_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -122,4 +122,4 @@ TEST_F(ApprovalTest, AStrangersSignatureIsNobodys) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::approval_test

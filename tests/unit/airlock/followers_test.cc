@@ -5,7 +5,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::airlock {
+namespace rempart::airlock::followers_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -124,4 +124,4 @@ TEST_F(FollowersTest, ThoseOfOtherAirlocksAndRegionsAreNotIts) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::followers_test

@@ -8,7 +8,7 @@
 #include "src/crypto/private_key.h"
 #include "src/kube/decode.h"
 
-namespace rempart::airlock {
+namespace rempart::airlock::gate_answer_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -121,4 +121,4 @@ TEST(GateAnswer, GatesAndRecipientsOfAnAirlockAreRead) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::gate_answer_test

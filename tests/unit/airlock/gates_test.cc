@@ -7,7 +7,7 @@
 
 #include "tests/unit/airlock/simulation.h"
 
-namespace rempart::airlock {
+namespace rempart::airlock::gates_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -221,4 +221,4 @@ TEST(Gates, AWeekOfMonitoringAsItIs) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::gates_test

@@ -9,7 +9,7 @@
 #include "tests/unit/airlock/fake_registry.h"
 #include "tests/unit/airlock/vectors.h"
 
-namespace rempart::airlock {
+namespace rempart::airlock::image_signature_test {
 namespace {
 
 using test::FakeRegistry;
@@ -125,4 +125,4 @@ TEST(Signatory, SignsForItsRepositories) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::image_signature_test

@@ -7,7 +7,7 @@
 
 #include "operator/airlock/release_status.h"
 
-namespace rempart::airlock {
+namespace rempart::airlock::notices_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -183,4 +183,4 @@ TEST(ReleaseStatus, GatesAndNoticesSurviveARestart) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::notices_test

@@ -6,7 +6,7 @@
 #include <condition_variable>
 #include <nlohmann/json.hpp>
 
-namespace rempart::airlock {
+namespace rempart::airlock::outside_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -125,4 +125,4 @@ TEST_F(OutsideTest, WithoutACallerNobodyIsAsked) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::outside_test

@@ -5,7 +5,7 @@
 #include "tests/unit/airlock/fake_registry.h"
 #include "tests/unit/airlock/vectors.h"
 
-namespace rempart::airlock {
+namespace rempart::airlock::verification_test {
 namespace {
 
 using test::FakeRegistry;
@@ -118,4 +118,4 @@ TEST_F(VerificationTest, AReleaseMadeAnewIsLookedAtAnew) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::verification_test

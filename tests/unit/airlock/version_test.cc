@@ -4,7 +4,7 @@
 
 #include <array>
 
-namespace rempart::airlock {
+namespace rempart::airlock::version_test {
 namespace {
 
 // In the order of semver.org, section 11, and what people write besides.
@@ -25,4 +25,4 @@ TEST(CompareVersions, TakesWhatMeansTheSameForEqual) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::version_test

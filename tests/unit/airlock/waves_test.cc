@@ -6,7 +6,7 @@
 
 #include "tests/unit/airlock/simulation.h"
 
-namespace rempart::airlock {
+namespace rempart::airlock::waves_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -380,4 +380,4 @@ TEST(Waves, AMonthOfReleases) {
 }
 
 }  // namespace
-}  // namespace rempart::airlock
+}  // namespace rempart::airlock::waves_test

@@ -13,7 +13,7 @@
 #include "operator/api/tenant_workload.h"
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::any_json_test {
 namespace {
 
 // Texts that some decoder looks for, so that random values get past the first comparison.
@@ -288,4 +288,4 @@ RC_GTEST_PROP(AnyJson, NoDecoderReadsWhatIsNoObject, ()) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::any_json_test

@@ -6,7 +6,7 @@
 #include "src/crypto/private_key.h"
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::attestation_policy_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -145,4 +145,4 @@ TEST(AttestationPolicy, BoundsAuthorities) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::attestation_policy_test

@@ -3,7 +3,7 @@
 #include "operator/api/observed.h"
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::child_test {
 namespace {
 
 Json PodTemplate() {
@@ -322,4 +322,4 @@ TEST(ChildDigest, CannotBeForgedByMovingText) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::child_test

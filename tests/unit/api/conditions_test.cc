@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace rempart::api {
+namespace rempart::api::conditions_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -62,4 +62,4 @@ TEST(ConditionsJson, MessagesAreBoundedAndValid) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::conditions_test

@@ -3,7 +3,7 @@
 #include "operator/api/observed.h"
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::hosting_profile_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -202,4 +202,4 @@ TEST(RequiredNodeLabels, AreThoseThatTellWhereANodeIs) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::hosting_profile_test

@@ -4,7 +4,7 @@
 
 #include "tests/unit/api/language.h"
 
-namespace rempart::api {
+namespace rempart::api::language_test {
 namespace {
 
 TEST(Language, SaysOneOfTwoTexts) {
@@ -20,4 +20,4 @@ TEST(Language, TheTestsMatcherTellsThemApart) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::language_test

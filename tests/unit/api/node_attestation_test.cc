@@ -4,7 +4,7 @@
 
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::node_attestation_test {
 namespace {
 
 Json Good() {
@@ -104,4 +104,4 @@ TEST(DecodeNodeAttestation, UnreadableMetadataIsAnError) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::node_attestation_test

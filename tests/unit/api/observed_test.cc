@@ -4,7 +4,7 @@
 
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::observed_test {
 namespace {
 
 Json NodeJson() {
@@ -242,4 +242,4 @@ TEST(DecodeObserved, UnreadableMetadataIsAnError) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::observed_test

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace rempart::api {
+namespace rempart::api::places_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -41,4 +41,4 @@ TEST(PlacesOf, WithAProfileAreThoseThatBothHave) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::places_test

@@ -5,7 +5,7 @@
 #include "operator/api/sovereign_region.h"
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::region_rules_test {
 namespace {
 
 Json France(const Json& rules) {
@@ -228,4 +228,4 @@ TEST(RegionRules, TenThousandReleasesAreReadInNoTime) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::region_rules_test

@@ -10,7 +10,7 @@
 #include "src/base/read_file.h"
 #include "tests/support/checkout.h"
 
-namespace rempart::api {
+namespace rempart::api::secret_provider_test {
 namespace {
 
 // By the Go types of external-secrets.io/v1 (apis/externalsecrets/v1, commit cc5bfbc).
@@ -73,4 +73,4 @@ TEST(ProviderAddress, HasNoTemplateInItsHost) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::secret_provider_test

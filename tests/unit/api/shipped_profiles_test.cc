@@ -5,7 +5,7 @@
 
 #include <map>
 
-namespace rempart::api {
+namespace rempart::api::shipped_profiles_test {
 namespace {
 
 using test::ShippedManifest;
@@ -153,4 +153,4 @@ TEST(ShippedProfiles, DefunctSystemsSaySinceWhenAndWhy) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::shipped_profiles_test

@@ -2,7 +2,7 @@
 
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::sovereign_region_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -244,4 +244,4 @@ TEST(DecodeSovereignRegion, AStatusThatIsNoneOfOursIsDropped) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::sovereign_region_test

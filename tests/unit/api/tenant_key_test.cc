@@ -4,7 +4,7 @@
 
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::tenant_key_test {
 namespace {
 
 Json Good() {
@@ -89,4 +89,4 @@ TEST(DecodeTenantKey, UnreadableMetadataIsAnError) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::tenant_key_test

@@ -6,7 +6,7 @@
 
 #include "tests/unit/api/decoding.h"
 
-namespace rempart::api {
+namespace rempart::api::tenant_workload_test {
 namespace {
 
 Json Web() {
@@ -219,4 +219,4 @@ TEST(DecodeTenantWorkload, AHostileValueIsShownHarmlessly) {
 }
 
 }  // namespace
-}  // namespace rempart::api
+}  // namespace rempart::api::tenant_workload_test

@@ -7,7 +7,7 @@
 
 #include "tests/unit/audit/auditor_fixture.h"
 
-namespace rempart::audit {
+namespace rempart::audit::auditor_reports_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -93,4 +93,4 @@ TEST_F(AuditorTest, AsksFirstWhetherThereAreReports) {
 }
 
 }  // namespace
-}  // namespace rempart::audit
+}  // namespace rempart::audit::auditor_reports_test

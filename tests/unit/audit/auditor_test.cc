@@ -7,7 +7,7 @@
 
 #include "tests/unit/audit/auditor_fixture.h"
 
-namespace rempart::audit {
+namespace rempart::audit::auditor_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -323,4 +323,4 @@ TEST_F(AuditorTest, ARegionThatIsGoneIsForgotten) {
 }
 
 }  // namespace
-}  // namespace rempart::audit
+}  // namespace rempart::audit::auditor_test

@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-namespace rempart::audit {
+namespace rempart::audit::schedule_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -87,4 +87,4 @@ TEST(Schedule, AuditsAreNotBackToBackWhateverNamespacesDo) {
 }
 
 }  // namespace
-}  // namespace rempart::audit
+}  // namespace rempart::audit::schedule_test

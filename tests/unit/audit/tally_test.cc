@@ -9,7 +9,7 @@
 #include "operator/audit/reports.h"
 #include "operator/rules/policies.h"
 
-namespace rempart::audit {
+namespace rempart::audit::tally_test {
 namespace {
 
 using rules::Gate;
@@ -270,4 +270,4 @@ TEST(Reports, AreShardedByRuleAndBounded) {
 }
 
 }  // namespace
-}  // namespace rempart::audit
+}  // namespace rempart::audit::tally_test

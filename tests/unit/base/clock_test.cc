@@ -5,7 +5,7 @@
 #include <atomic>
 #include <thread>
 
-namespace rempart {
+namespace rempart::clock_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -132,4 +132,4 @@ TEST(SystemClock, WaitsWithoutLimitUntilStopped) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::clock_test

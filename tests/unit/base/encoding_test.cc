@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart {
+namespace rempart::encoding_test {
 namespace {
 
 using std::string_literals::operator""s;
@@ -31,4 +31,4 @@ TEST(ToUtf8, LeavesWhatIsNoUtf16) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::encoding_test

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace rempart {
+namespace rempart::json_test {
 namespace {
 
 std::string Nested(std::size_t depth, char open = '[', char close = ']') {
@@ -111,4 +111,4 @@ TEST(DigestOf, IsSha256CutTo128Bits) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::json_test

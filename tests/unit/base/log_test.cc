@@ -12,7 +12,7 @@
 #include "src/base/clock.h"
 #include "src/base/json.h"
 
-namespace rempart {
+namespace rempart::log_test {
 namespace {
 
 std::vector<std::string> lines;
@@ -208,4 +208,4 @@ TEST(LogParse, LevelsAndFormats) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::log_test

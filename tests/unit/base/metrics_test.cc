@@ -6,7 +6,7 @@
 #include <limits>
 #include <thread>
 
-namespace rempart {
+namespace rempart::metrics_test {
 namespace {
 
 TEST(Metrics, ExposesTextFormat) {
@@ -127,4 +127,4 @@ TEST(Metrics, CountsFromManyThreads) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::metrics_test

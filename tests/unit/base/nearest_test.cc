@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart {
+namespace rempart::nearest_test {
 namespace {
 
 TEST(Nearest, FindsWhatWasMeant) {
@@ -12,4 +12,4 @@ TEST(Nearest, FindsWhatWasMeant) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::nearest_test

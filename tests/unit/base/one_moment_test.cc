@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart {
+namespace rempart::one_moment_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -19,4 +19,4 @@ TEST(OneMoment, IsTheFirstThatSomebodyAsksFor) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::one_moment_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart {
+namespace rempart::printable_test {
 namespace {
 
 TEST(Printable, OneCleanLine) {
@@ -19,4 +19,4 @@ TEST(Printable, IsBounded) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::printable_test

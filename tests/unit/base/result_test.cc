@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart {
+namespace rempart::result_test {
 namespace {
 
 TEST(Error, SaysWhatWasBeingDone) {
@@ -31,4 +31,4 @@ TEST(Error, EachKindHasItsName) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::result_test

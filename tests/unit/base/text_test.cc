@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart {
+namespace rempart::text_test {
 namespace {
 
 TEST(CutAtCharacter, NeverSplitsACharacter) {
@@ -39,4 +39,4 @@ TEST(CleanText, ReplacesWhatIsNoUtf8) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::text_test

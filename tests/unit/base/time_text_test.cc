@@ -5,7 +5,7 @@
 
 #include "src/base/clock.h"
 
-namespace rempart {
+namespace rempart::time_text_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -238,4 +238,4 @@ TEST(FormatDuration, RoundTrips) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::time_text_test

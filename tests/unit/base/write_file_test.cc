@@ -8,7 +8,7 @@
 
 #include "src/base/read_file.h"
 
-namespace rempart {
+namespace rempart::write_file_test {
 namespace {
 
 class WriteFileTest : public ::testing::Test {
@@ -59,4 +59,4 @@ TEST_F(WriteFileTest, ErrorsNameThePath) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::write_file_test

@@ -14,7 +14,7 @@
 #include "src/manifest/manifests.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::cli {
+namespace rempart::cli::attest_command_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -376,4 +376,4 @@ TEST(AttestCommand, Arguments) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::attest_command_test

@@ -10,7 +10,7 @@
 
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::cli {
+namespace rempart::cli::check_command_test {
 namespace {
 
 using kube::test::TempDir;
@@ -350,4 +350,4 @@ TEST_F(CheckCommandRun, FindingsOfOneCauseStandTogether) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::check_command_test

@@ -12,7 +12,7 @@
 #include "tests/support/checkout.h"
 #include "tests/unit/cli/check_fixture.h"
 
-namespace rempart::cli {
+namespace rempart::cli::check_output_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -161,4 +161,4 @@ TEST(ParseCheckFormat, KnowsItsNames) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::check_output_test

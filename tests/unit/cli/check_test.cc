@@ -9,7 +9,7 @@
 #include "tests/unit/cli/check_fixture.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::cli {
+namespace rempart::cli::check_test {
 namespace {
 
 using kube::test::TempDir;
@@ -320,4 +320,4 @@ TEST(RunCheck, ATemplateIsNamedAsHelmNamesIt) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::check_test

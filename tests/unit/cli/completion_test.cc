@@ -8,7 +8,7 @@
 #include "operator/cli/check_command.h"
 #include "operator/cli/status_command.h"
 
-namespace rempart::cli {
+namespace rempart::cli::completion_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -95,4 +95,4 @@ TEST(CompletionScript, OfEachShell) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::completion_test

@@ -8,7 +8,7 @@
 #include "operator/cli/rules.h"
 #include "src/manifest/yaml.h"
 
-namespace rempart::cli {
+namespace rempart::cli::explain_rule_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -110,4 +110,4 @@ TEST(ExampleOf, EveryRuleOfManifestsHasOne) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::explain_rule_test

@@ -5,7 +5,7 @@
 
 #include "tests/unit/perimeter/attesting.h"
 
-namespace rempart::cli {
+namespace rempart::cli::explain_test {
 namespace {
 
 using perimeter::test::ByProfile;
@@ -128,4 +128,4 @@ TEST(ExplainNode, TextFromOutsideCannotDrawOnTheTerminal) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::explain_test

@@ -9,7 +9,7 @@
 #include "operator/cli/rules.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::cli {
+namespace rempart::cli::fix_test {
 namespace {
 
 using kube::test::TempDir;
@@ -237,4 +237,4 @@ TEST(FixCommand, Arguments) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::fix_test

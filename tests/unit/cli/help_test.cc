@@ -5,7 +5,7 @@
 
 #include <CLI/CLI.hpp>
 
-namespace rempart::cli {
+namespace rempart::cli::help_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -31,4 +31,4 @@ TEST(HelpFor, ListsTheCommandsAndExplainsOne) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::help_test

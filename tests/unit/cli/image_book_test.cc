@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace rempart::cli {
+namespace rempart::cli::image_book_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -97,4 +97,4 @@ TEST(ImageBook, ARegistryThatDoesNotAnswerIsLeftAlone) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::image_book_test

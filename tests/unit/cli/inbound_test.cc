@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace rempart::cli {
+namespace rempart::cli::inbound_test {
 namespace {
 
 using ::testing::IsEmpty;
@@ -75,4 +75,4 @@ TEST(InboundTraffic, TakesWhatIsOdd) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::inbound_test

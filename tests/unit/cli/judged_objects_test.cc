@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace rempart::cli {
+namespace rempart::cli::judged_objects_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -180,4 +180,4 @@ TEST(IsClusterScoped, GoesByKindAndGroup) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::judged_objects_test

@@ -5,7 +5,7 @@
 
 #include "operator/rules/kinds.h"
 
-namespace rempart::cli {
+namespace rempart::cli::known_kinds_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -60,4 +60,4 @@ TEST(HowToRender, WhatInstallsOthers) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::known_kinds_test

@@ -12,7 +12,7 @@
 #include "src/crypto/private_key.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::cli {
+namespace rempart::cli::ledger_command_test {
 namespace {
 
 using ::testing::AllOf;
@@ -123,4 +123,4 @@ TEST_F(LedgerCommandTest, TakesFilesAndOptionsInAnyOrder) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::ledger_command_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace rempart::cli {
+namespace rempart::cli::pem_text_test {
 namespace {
 
 const std::string kKey = "-----BEGIN PRIVATE KEY-----\nYQ==\n-----END PRIVATE KEY-----";
@@ -31,4 +31,4 @@ TEST(PlainText, TakesMarksAndUtf16Away) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::pem_text_test

@@ -6,7 +6,7 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-namespace rempart::cli {
+namespace rempart::cli::policies_command_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -110,4 +110,4 @@ TEST_F(PoliciesCommand, Arguments) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::policies_command_test

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace rempart::cli {
+namespace rempart::cli::region_choice_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -138,4 +138,4 @@ TEST(RegionChoice, WithoutARegionToJudgeBy) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::region_choice_test

@@ -6,7 +6,7 @@
 #include "src/base/read_file.h"
 #include "tests/support/checkout.h"
 
-namespace rempart::cli {
+namespace rempart::cli::region_file_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -52,4 +52,4 @@ TEST(ReadRegion, RefusesWithFileAndLine) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::region_file_test

@@ -7,7 +7,7 @@
 
 #include "operator/cli/region_file.h"
 
-namespace rempart::cli {
+namespace rempart::cli::region_schema_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -79,4 +79,4 @@ TEST(RegionSchema, AFieldThatAFileHasByMistakeIsRefused) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::region_schema_test

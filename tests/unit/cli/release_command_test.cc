@@ -9,7 +9,7 @@
 #include "src/crypto/private_key.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::cli {
+namespace rempart::cli::release_command_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -123,4 +123,4 @@ TEST_F(ReleaseCommandTest, WithoutTheClusterItReadsAFile) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::release_command_test

@@ -7,7 +7,7 @@
 
 #include "operator/cli/rules.h"
 
-namespace rempart::cli {
+namespace rempart::cli::report_test {
 namespace {
 
 using ::testing::AllOf;
@@ -108,4 +108,4 @@ TEST(ReportPage, SaysWhatIsMissing) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::report_test

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-namespace rempart::cli {
+namespace rempart::cli::rules_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -229,4 +229,4 @@ TEST(ListPolicies, AreObjectsThatKubectlTakes) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::rules_test

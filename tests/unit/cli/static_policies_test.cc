@@ -8,7 +8,7 @@
 
 #include "src/manifest/manifests.h"
 
-namespace rempart::cli {
+namespace rempart::cli::static_policies_test {
 namespace {
 
 using ::testing::Contains;
@@ -108,4 +108,4 @@ TEST(StaticPolicies, OfNoRegionThatCanBeUsed) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::static_policies_test

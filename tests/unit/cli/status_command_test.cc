@@ -6,7 +6,7 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-namespace rempart::cli {
+namespace rempart::cli::status_command_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -90,4 +90,4 @@ TEST(StatusCommand, WatchShowsWhatChanged) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::status_command_test

@@ -8,7 +8,7 @@
 
 #include "src/manifest/yaml.h"
 
-namespace rempart::cli {
+namespace rempart::cli::status_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -196,4 +196,4 @@ TEST(StatusYaml, SaysWhatJsonSays) {
 }
 
 }  // namespace
-}  // namespace rempart::cli
+}  // namespace rempart::cli::status_test

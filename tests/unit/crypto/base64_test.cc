@@ -6,7 +6,7 @@
 
 #include "src/crypto/digest.h"
 
-namespace rempart::crypto {
+namespace rempart::crypto::base64_test {
 namespace {
 
 // RFC 4648, section 10.
@@ -74,4 +74,4 @@ TEST(Digest, Sha256) {
 }
 
 }  // namespace
-}  // namespace rempart::crypto
+}  // namespace rempart::crypto::base64_test

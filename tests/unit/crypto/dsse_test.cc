@@ -6,7 +6,7 @@
 
 #include "tests/unit/crypto/keys.h"
 
-namespace rempart::crypto {
+namespace rempart::crypto::dsse_test {
 namespace {
 
 constexpr const char* kType = "application/vnd.in-toto+json";
@@ -240,4 +240,4 @@ TEST(Dsse, SigningTwiceAddsNothing) {
 }
 
 }  // namespace
-}  // namespace rempart::crypto
+}  // namespace rempart::crypto::dsse_test

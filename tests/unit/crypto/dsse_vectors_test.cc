@@ -8,7 +8,7 @@
 #include "src/crypto/dsse.h"
 #include "tests/unit/crypto/keys.h"
 
-namespace rempart::crypto {
+namespace rempart::crypto::dsse_vectors_test {
 namespace {
 
 constexpr const char* kInToto = "application/vnd.in-toto+json";
@@ -114,4 +114,4 @@ TEST(DsseVectors, TheSameBytesAreSigned) {
 }
 
 }  // namespace
-}  // namespace rempart::crypto
+}  // namespace rempart::crypto::dsse_vectors_test

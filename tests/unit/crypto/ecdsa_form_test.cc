@@ -8,7 +8,7 @@
 #include "src/crypto/digest.h"
 #include "src/crypto/private_key.h"
 
-namespace rempart::crypto {
+namespace rempart::crypto::ecdsa_form_test {
 namespace {
 
 TEST(EcdsaForm, IsTheSameSignatureInBoth) {
@@ -65,4 +65,4 @@ TEST(Digest, KnowsEachHash) {
 }
 
 }  // namespace
-}  // namespace rempart::crypto
+}  // namespace rempart::crypto::ecdsa_form_test

@@ -11,7 +11,7 @@
 
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::crypto {
+namespace rempart::crypto::key_file_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -76,4 +76,4 @@ TEST_F(KeyFileTest, WhatCannotBeRead) {
 }
 
 }  // namespace
-}  // namespace rempart::crypto
+}  // namespace rempart::crypto::key_file_test

@@ -5,7 +5,7 @@
 #include "src/crypto/pem.h"
 #include "tests/unit/crypto/keys.h"
 
-namespace rempart::crypto {
+namespace rempart::crypto::private_key_test {
 namespace {
 
 using test::FromHex;
@@ -167,4 +167,4 @@ TEST(Secret, IsMovedAndEmptyAfter) {
 }
 
 }  // namespace
-}  // namespace rempart::crypto
+}  // namespace rempart::crypto::private_key_test

@@ -6,7 +6,7 @@
 #include "src/crypto/pem.h"
 #include "tests/unit/crypto/keys.h"
 
-namespace rempart::crypto {
+namespace rempart::crypto::public_key_test {
 namespace {
 
 using test::FromHex;
@@ -338,4 +338,4 @@ TEST(PublicKey, ASignatureIsBounded) {
 }
 
 }  // namespace
-}  // namespace rempart::crypto
+}  // namespace rempart::crypto::public_key_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart::crypto {
+namespace rempart::crypto::tokens_test {
 namespace {
 
 TEST(Tokens, SecretBytesDiffer) {
@@ -31,4 +31,4 @@ TEST(Tokens, SlowDigestIsScrypt) {
 }
 
 }  // namespace
-}  // namespace rempart::crypto
+}  // namespace rempart::crypto::tokens_test

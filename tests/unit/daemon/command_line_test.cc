@@ -7,7 +7,7 @@
 
 #include <CLI/CLI.hpp>
 
-namespace rempart {
+namespace rempart::command_line_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -48,4 +48,4 @@ TEST(CommandLine, TellsWhatIsWrongAndWhoItIs) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::command_line_test

@@ -10,7 +10,7 @@
 #include <condition_variable>
 #include <mutex>
 
-namespace rempart {
+namespace rempart::process_test {
 namespace {
 
 using ::testing::ExitedWithCode;
@@ -69,4 +69,4 @@ TEST(ProcessIdentity, IsAnotherAtEachStart) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::process_test

@@ -7,7 +7,7 @@
 
 #include "src/http/client.h"
 
-namespace rempart {
+namespace rempart::servers_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -79,4 +79,4 @@ TEST(Servers, AnAddressThatCannotBeHadIsNamed) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::servers_test

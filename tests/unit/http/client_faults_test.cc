@@ -10,7 +10,7 @@
 
 #include "tests/unit/http/fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::client_faults_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -296,4 +296,4 @@ TEST(ClientBounds, AClientMayBeDestroyedAtOnce) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::client_faults_test

@@ -11,7 +11,7 @@
 #include "src/http/resolver.h"
 #include "tests/unit/http/fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::client_reuse_test {
 namespace {
 
 class ClientReuse : public ::testing::TestWithParam<bool> {
@@ -197,4 +197,4 @@ TEST_F(PoolTest, ClosesWhatWasIdleForTooLong) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::client_reuse_test

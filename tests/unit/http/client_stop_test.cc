@@ -12,7 +12,7 @@
 #include "src/http/resolver.h"
 #include "tests/unit/http/fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::client_stop_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -272,4 +272,4 @@ TEST(Resolver, ALookupIsSharedAndBoundedByTime) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::client_stop_test

@@ -8,7 +8,7 @@
 
 #include "tests/unit/http/fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::client_stream_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -368,4 +368,4 @@ TEST_P(ClientStream, ManyStreamsAndSendsAtOnce) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::client_stream_test

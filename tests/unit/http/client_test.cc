@@ -9,7 +9,7 @@
 
 #include "tests/unit/http/fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::client_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -256,4 +256,4 @@ TEST(Client, RefusesRequestsThatWouldBreakOutOfTheirPlace) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::client_test

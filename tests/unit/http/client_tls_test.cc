@@ -9,7 +9,7 @@
 
 #include "tests/unit/http/fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::client_tls_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -241,4 +241,4 @@ TEST(ClientTls, SaysThatACertificateIsMissing) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::client_tls_test

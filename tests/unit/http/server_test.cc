@@ -18,7 +18,7 @@
 
 #include "src/http/client.h"
 
-namespace rempart::http {
+namespace rempart::http::server_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -298,4 +298,4 @@ TEST(Server, ServesOurClient) {
 }
 
 }  // namespace
-}  // namespace rempart::http
+}  // namespace rempart::http::server_test

@@ -7,7 +7,7 @@
 #include "src/base/log.h"
 #include "tests/unit/http/service_fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::service_certificate_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -103,4 +103,4 @@ TEST_F(ServiceTest, SendsTheChain) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::service_certificate_test

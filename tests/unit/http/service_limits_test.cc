@@ -8,7 +8,7 @@
 
 #include "tests/unit/http/service_fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::service_limits_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -205,4 +205,4 @@ TEST_F(ServiceTest, SurvivesClientsThatGoAway) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::service_limits_test

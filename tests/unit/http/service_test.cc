@@ -10,7 +10,7 @@
 
 #include "tests/unit/http/service_fixture.h"
 
-namespace rempart::http::testing {
+namespace rempart::http::testing::service_test {
 namespace {
 
 using std::chrono::seconds;
@@ -232,4 +232,4 @@ TEST_F(ServiceTest, SaysWhyItCannotListen) {
 }
 
 }  // namespace
-}  // namespace rempart::http::testing
+}  // namespace rempart::http::testing::service_test

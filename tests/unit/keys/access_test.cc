@@ -6,7 +6,7 @@
 
 #include "tests/unit/keys/fakes.h"
 
-namespace rempart::keys {
+namespace rempart::keys::access_test {
 namespace {
 
 using api::KeyOperation;
@@ -182,4 +182,4 @@ TEST(SameAddress, InWhateverForm) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::access_test

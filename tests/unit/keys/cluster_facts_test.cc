@@ -9,7 +9,7 @@
 
 #include "tests/unit/keys/fakes.h"
 
-namespace rempart::keys {
+namespace rempart::keys::cluster_facts_test {
 namespace {
 
 using std::chrono::seconds;
@@ -187,4 +187,4 @@ TEST(ClusterFacts, KnowsTheWorkloadOfAPod) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::cluster_facts_test

@@ -6,7 +6,7 @@
 
 #include "src/base/json.h"
 
-namespace rempart::keys {
+namespace rempart::keys::facts_test {
 namespace {
 
 template <class F>
@@ -89,4 +89,4 @@ TEST(DecodeRegion, WhatItsAdminsDecide) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::facts_test

@@ -8,7 +8,7 @@
 #include "src/base/write_file.h"
 #include "tests/unit/keys/fakes.h"
 
-namespace rempart::keys {
+namespace rempart::keys::hsm_test {
 namespace {
 
 class HsmTest : public ::testing::Test {
@@ -114,4 +114,4 @@ TEST_F(HsmTest, WithoutAPinNothingIsTried) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::hsm_test

@@ -5,7 +5,7 @@
 #include "src/base/json.h"
 #include "tests/unit/keys/fakes.h"
 
-namespace rempart::keys {
+namespace rempart::keys::key_plan_test {
 namespace {
 
 const WallTime kNow{std::chrono::seconds(1'766'100'000)};
@@ -171,4 +171,4 @@ TEST(PlanKey, SaysWhereTokensAreTakenFromAnyAddress) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::key_plan_test

@@ -4,7 +4,7 @@
 
 #include "tests/unit/keys/fakes.h"
 
-namespace rempart::keys {
+namespace rempart::keys::key_ring_test {
 namespace {
 
 using api::KeyAlgorithm;
@@ -132,4 +132,4 @@ TEST(ChooseLine, OfAFormerNameTheRegionsAdminsDecide) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::key_ring_test

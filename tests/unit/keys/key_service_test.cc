@@ -11,7 +11,7 @@
 #include "src/crypto/tokens.h"
 #include "tests/unit/keys/fakes.h"
 
-namespace rempart::keys {
+namespace rempart::keys::key_service_test {
 namespace {
 
 using std::chrono::seconds;
@@ -378,4 +378,4 @@ TEST_F(KeyServiceTest, NothingBeforeTheLedgerIsOpen) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::key_service_test

@@ -11,7 +11,7 @@
 #include "tests/unit/keys/ledger_fixture.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::keys {
+namespace rempart::keys::ledger_crash_test {
 namespace {
 
 using namespace test;
@@ -142,4 +142,4 @@ TEST(LedgerCrash, AfterSigkillNothingAnsweredIsMissing) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::ledger_crash_test

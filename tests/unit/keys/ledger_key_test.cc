@@ -9,7 +9,7 @@
 #include "tests/unit/keys/fakes.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::keys {
+namespace rempart::keys::ledger_key_test {
 namespace {
 
 class LedgerKeyTest : public ::testing::Test {
@@ -51,4 +51,4 @@ TEST_F(LedgerKeyTest, AKeyThatHadNoFileOfItsOwnGetsOne) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::ledger_key_test

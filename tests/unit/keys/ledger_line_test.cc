@@ -10,7 +10,7 @@
 #include "src/base/json.h"
 #include "tests/unit/keys/ledger_record.h"
 
-namespace rempart::keys {
+namespace rempart::keys::ledger_line_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -113,4 +113,4 @@ TEST(LedgerHead, IsWrittenAsItIsRead) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::ledger_line_test

@@ -14,7 +14,7 @@
 #include "tests/unit/keys/ledger_fixture.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::keys {
+namespace rempart::keys::ledger_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -317,4 +317,4 @@ TEST(LedgerOnDisk, OneProcessWritesWhatAnotherGoesOnFrom) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::ledger_test

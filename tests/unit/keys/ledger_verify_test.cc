@@ -8,7 +8,7 @@
 #include "src/crypto/digest.h"
 #include "tests/unit/keys/ledger_fixture.h"
 
-namespace rempart::keys {
+namespace rempart::keys::ledger_verify_test {
 namespace {
 
 using namespace test;
@@ -243,4 +243,4 @@ TEST_F(LedgerVerifyTest, WhatCannotBeReadIsNotBad) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::ledger_verify_test

@@ -7,7 +7,7 @@
 #include "src/base/json.h"
 #include "src/crypto/base64.h"
 
-namespace rempart::keys {
+namespace rempart::keys::login_test {
 namespace {
 
 std::string TokenWith(const Json& claims) {
@@ -132,4 +132,4 @@ TEST(ReviewToken, WhatCannotBeATokenIsNotAskedFor) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::login_test

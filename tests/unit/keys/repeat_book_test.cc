@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart::keys {
+namespace rempart::keys::repeat_book_test {
 namespace {
 
 using std::chrono::seconds;
@@ -85,4 +85,4 @@ TEST(RepeatBook, WhatCouldNotBeWrittenIsNotCountedAsWritten) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::repeat_book_test

@@ -14,7 +14,7 @@
 #include "src/base/read_file.h"
 #include "tests/unit/keys/running_service.h"
 
-namespace rempart::keys {
+namespace rempart::keys::running_test {
 namespace {
 
 using std::chrono::seconds;
@@ -127,4 +127,4 @@ TEST(RunningKeys, WhatWasAnsweredBeforeAKillIsInTheLedger) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::running_test

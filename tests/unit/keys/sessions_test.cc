@@ -7,7 +7,7 @@
 #include "src/crypto/tokens.h"
 #include "tests/unit/keys/fakes.h"
 
-namespace rempart::keys {
+namespace rempart::keys::sessions_test {
 namespace {
 
 using std::chrono::hours;
@@ -100,4 +100,4 @@ TEST_F(SessionsTest, WithoutRandomnessThereIsNone) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::sessions_test

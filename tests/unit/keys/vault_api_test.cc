@@ -5,7 +5,7 @@
 
 #include "tests/unit/keys/vault_fake.h"
 
-namespace rempart::keys {
+namespace rempart::keys::vault_api_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -205,4 +205,4 @@ TEST_F(VaultTest, MakesRandomBytesAndHashes) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::vault_api_test

@@ -8,7 +8,7 @@
 
 #include "src/base/json.h"
 
-namespace rempart::keys {
+namespace rempart::keys::vault_body_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -131,4 +131,4 @@ TEST(VaultBody, ReadsWhatAnotherReaderReads) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::vault_body_test

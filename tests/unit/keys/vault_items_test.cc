@@ -5,7 +5,7 @@
 #include "src/crypto/digest.h"
 #include "tests/unit/keys/vault_fake.h"
 
-namespace rempart::keys {
+namespace rempart::keys::vault_items_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -165,4 +165,4 @@ TEST_F(VaultTest, SignsBatches) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::vault_items_test

@@ -3,7 +3,7 @@
 
 #include "tests/unit/keys/vault_fake.h"
 
-namespace rempart::keys {
+namespace rempart::keys::vault_tokens_test {
 namespace {
 
 using std::chrono::seconds;
@@ -77,4 +77,4 @@ TEST_F(VaultTest, RenewsAndRevokes) {
 }
 
 }  // namespace
-}  // namespace rempart::keys
+}  // namespace rempart::keys::vault_tokens_test

@@ -3,7 +3,7 @@
 
 #include "src/kube/api.h"
 
-namespace rempart::kube {
+namespace rempart::kube::api_error_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -135,4 +135,4 @@ TEST(ErrorFromStatus, RetryAfter) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::api_error_test

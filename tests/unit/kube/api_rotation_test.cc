@@ -8,7 +8,7 @@
 #include "tests/unit/kube/api_fixture.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::kube {
+namespace rempart::kube::api_rotation_test {
 namespace {
 
 using std::chrono::seconds;
@@ -156,4 +156,4 @@ TEST_F(ApiRotationTest, ManyThreadsWhileCredentialsAndCaRotate) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::api_rotation_test

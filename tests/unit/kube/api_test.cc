@@ -7,7 +7,7 @@
 
 #include "tests/unit/kube/api_fixture.h"
 
-namespace rempart::kube {
+namespace rempart::kube::api_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -245,4 +245,4 @@ TEST_F(ApiTest, Metrics) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::api_test

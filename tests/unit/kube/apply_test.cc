@@ -6,7 +6,7 @@
 
 #include "tests/unit/kube/odd_text.h"
 
-namespace rempart::kube {
+namespace rempart::kube::apply_test {
 namespace {
 
 Json Entry(const std::string& manager, const std::string& operation, Json fields, const std::string& subresource = "") {
@@ -130,4 +130,4 @@ TEST(TakeOwnershipPatch, NothingToDo) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::apply_test

@@ -11,7 +11,7 @@
 
 #include "tests/unit/kube/runner_fixture.h"
 
-namespace rempart::kube {
+namespace rempart::kube::awaits_test {
 namespace {
 
 using namespace test;
@@ -230,4 +230,4 @@ TEST(RunnerThreadsTest, EveryReconcilerSeesItsOwnLastWrite) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::awaits_test

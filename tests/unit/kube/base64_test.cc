@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart::kube {
+namespace rempart::kube::base64_test {
 namespace {
 
 // RFC 4648, section 10.
@@ -41,4 +41,4 @@ TEST(Base64, Refuses) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::base64_test

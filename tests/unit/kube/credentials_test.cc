@@ -7,7 +7,7 @@
 #include "src/kube/kubeconfig.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::kube {
+namespace rempart::kube::credentials_test {
 namespace {
 
 using std::chrono::seconds;
@@ -297,4 +297,4 @@ TEST_F(ExecTest, ManyThreadsRunItOnce) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::credentials_test

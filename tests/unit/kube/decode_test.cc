@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace rempart::kube {
+namespace rempart::kube::decode_test {
 namespace {
 
 class ViewTest : public testing::Test {
@@ -214,4 +214,4 @@ TEST(DecodeResourceVersionTest, IsADecimalNumberAboveZeroAndNothingElse) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::decode_test

@@ -4,7 +4,7 @@
 
 #include "tests/unit/kube/reconcile_fakes.h"
 
-namespace rempart::kube {
+namespace rempart::kube::discovery_test {
 namespace {
 
 struct Server final : test::ApiWithoutWatches {
@@ -38,4 +38,4 @@ TEST(Discovery, WhatIsNoAnswerIsNotNo) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::discovery_test

@@ -9,7 +9,7 @@
 
 #include "src/kube/apply.h"
 
-namespace rempart::kube {
+namespace rempart::kube::dry_run_test {
 namespace {
 
 constexpr Resource kThings{"apps", "v1", "deployments", "Deployment", true};
@@ -127,4 +127,4 @@ TEST_F(DryRunApiTest, OtherAnswersAreLeftAsTheyAre) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::dry_run_test

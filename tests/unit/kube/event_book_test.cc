@@ -4,7 +4,7 @@
 
 #include <set>
 
-namespace rempart::kube {
+namespace rempart::kube::event_book_test {
 namespace {
 
 using std::chrono::minutes;
@@ -227,4 +227,4 @@ TEST_F(EventBookTest, EventsOfClusterScopedObjectsAreInDefault) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::event_book_test

@@ -9,7 +9,7 @@
 #include "tests/unit/kube/fake_api.h"
 #include "tests/unit/kube/fake_clock.h"
 
-namespace rempart::kube {
+namespace rempart::kube::events_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -246,4 +246,4 @@ TEST_F(EventSenderTest, RecordNeverWaitsForTheServer) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::events_test

@@ -12,7 +12,7 @@
 
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::kube {
+namespace rempart::kube::exec_plugin_test {
 namespace {
 
 using test::TempDir;
@@ -157,4 +157,4 @@ TEST_F(ExecPluginTest, SignalsAreAsAtStart) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::exec_plugin_test

@@ -7,7 +7,7 @@
 
 #include "src/base/json.h"
 
-namespace rempart::kube {
+namespace rempart::kube::json_as_yaml_test {
 namespace {
 
 std::string Utf8(unsigned code) {
@@ -44,4 +44,4 @@ TEST(JsonAsYaml, KeepsAllElse) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::json_as_yaml_test

@@ -7,7 +7,7 @@
 #include "src/kube/base64.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::kube {
+namespace rempart::kube::kubeconfig_test {
 namespace {
 
 using test::TempDir;
@@ -384,4 +384,4 @@ TEST_F(LoadConfigTest, BoundsAndKindsOfFiles) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::kubeconfig_test

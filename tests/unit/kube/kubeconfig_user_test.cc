@@ -9,7 +9,7 @@
 #include "src/base/json.h"
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::kube {
+namespace rempart::kube::kubeconfig_user_test {
 namespace {
 
 using test::TempDir;
@@ -136,4 +136,4 @@ TEST_F(UserConfigTest, PluginsSpeakToThePerson) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::kubeconfig_user_test

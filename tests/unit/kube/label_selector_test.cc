@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace rempart::kube {
+namespace rempart::kube::label_selector_test {
 namespace {
 
 bool Selects(const char* selector, const Labels& labels) {
@@ -51,4 +51,4 @@ TEST(LabelSelector, WhatCannotBeReadIsNamed) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::label_selector_test

@@ -7,7 +7,7 @@
 
 #include "src/base/json.h"
 
-namespace rempart::kube {
+namespace rempart::kube::lease_machine_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -391,4 +391,4 @@ TEST_F(LeaseMachineTest, ReleaseAfterTheDeadlineIsALoss) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::lease_machine_test

@@ -14,7 +14,7 @@
 #include "src/base/json.h"
 #include "src/kube/lease_machine.h"
 
-namespace rempart::kube {
+namespace rempart::kube::lease_simulation_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -331,4 +331,4 @@ TEST(LeaseSimulation, AReleasedLeaseIsTakenAtTheNextLook) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::lease_simulation_test

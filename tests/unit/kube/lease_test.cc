@@ -13,7 +13,7 @@
 #include "tests/unit/kube/fake_api.h"
 #include "tests/unit/kube/fake_clock.h"
 
-namespace rempart::kube {
+namespace rempart::kube::lease_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -326,4 +326,4 @@ TEST_F(LeaderElectorTest, StopWhileTheLeaseIsBeingTaken) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::lease_test

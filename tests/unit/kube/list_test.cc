@@ -8,7 +8,7 @@
 
 #include "tests/unit/kube/watch_fakes.h"
 
-namespace rempart::kube {
+namespace rempart::kube::list_test {
 namespace {
 
 using namespace test;
@@ -65,4 +65,4 @@ TEST_F(ListTest, AResourceThatGoesHalfwayIsNoneThatWasNeverServed) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::list_test

@@ -10,7 +10,7 @@
 #include "src/base/json.h"
 #include "src/kube/decode.h"
 
-namespace rempart::kube {
+namespace rempart::kube::mend_json_test {
 namespace {
 
 constexpr std::string_view kTooDeep = "\"(nested too deeply to be read)\"";
@@ -171,4 +171,4 @@ TEST(HasMended, KnowsTheObjectsThatHadToBe) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::mend_json_test

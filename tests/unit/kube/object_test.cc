@@ -4,7 +4,7 @@
 
 #include "src/kube/api.h"
 
-namespace rempart::kube {
+namespace rempart::kube::object_test {
 namespace {
 
 constexpr Resource kPods{"", "v1", "pods", "Pod", true};
@@ -40,4 +40,4 @@ TEST(Escape, KeepsOnlyUnreserved) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::object_test

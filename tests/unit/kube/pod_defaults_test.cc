@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace rempart::kube {
+namespace rempart::kube::pod_defaults_test {
 namespace {
 
 TEST(DefaultVolumes, AreEmptyDirs) {
@@ -24,4 +24,4 @@ TEST(DefaultVolumes, AnyOtherJsonStaysAsItIs) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::pod_defaults_test

@@ -17,7 +17,7 @@
 #include "tests/unit/kube/fake_clock.h"
 #include "tests/unit/kube/jump_clock.h"
 
-namespace rempart::kube {
+namespace rempart::kube::queue_model_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -229,4 +229,4 @@ TEST(QueueThreadsTest, NothingAddedIsLostAndNoKeyIsOnTwoWorkers) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::queue_model_test

@@ -8,7 +8,7 @@
 
 #include "tests/unit/kube/jump_clock.h"
 
-namespace rempart::kube {
+namespace rempart::kube::queue_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -278,4 +278,4 @@ TEST_F(QueueTest, MetricsCount) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::queue_test

@@ -10,7 +10,7 @@
 #include "src/kube/watch.h"
 #include "tests/unit/kube/watch_fakes.h"
 
-namespace rempart::kube {
+namespace rempart::kube::reflector_test {
 namespace {
 
 using namespace test;
@@ -405,4 +405,4 @@ TEST_F(ReflectorTest, StopsWithoutAWord) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::reflector_test

@@ -8,7 +8,7 @@
 
 #include "tests/unit/kube/runner_fixture.h"
 
-namespace rempart::kube {
+namespace rempart::kube::runner_test {
 namespace {
 
 using namespace test;
@@ -200,4 +200,4 @@ TEST_F(RunnerTest, AStopLeavesWhatIsInLine) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::runner_test

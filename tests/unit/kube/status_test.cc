@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace rempart::kube {
+namespace rempart::kube::status_test {
 namespace {
 
 struct Case {
@@ -61,4 +61,4 @@ INSTANTIATE_TEST_SUITE_P(Table, StatusPatchOf,
                          [](const auto& row) { return row.param.name; });
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::status_test

@@ -12,7 +12,7 @@
 #include "tests/unit/kube/thing.h"
 #include "tests/unit/kube/watch_fakes.h"
 
-namespace rempart::kube {
+namespace rempart::kube::store_replay_test {
 namespace {
 
 using namespace test;
@@ -127,4 +127,4 @@ TEST(StoreThreadsTest, ReadersSeeWholeStatesInOrder) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::store_replay_test

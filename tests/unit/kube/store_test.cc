@@ -12,7 +12,7 @@
 #include "tests/unit/kube/thing.h"
 #include "tests/unit/kube/watch_fakes.h"
 
-namespace rempart::kube {
+namespace rempart::kube::store_test {
 namespace {
 
 using namespace test;
@@ -293,4 +293,4 @@ TEST_F(StoreTest, PutAndRemoveAreForTests) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::store_test

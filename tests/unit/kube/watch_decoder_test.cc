@@ -8,7 +8,7 @@
 
 #include "src/kube/watch.h"
 
-namespace rempart::kube {
+namespace rempart::kube::watch_decoder_test {
 namespace {
 
 std::string Line(const std::string& type, const std::string& name, int rv) {
@@ -237,4 +237,4 @@ TEST(WatchErrorTest, SaysWhatAStatusMeans) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::watch_decoder_test

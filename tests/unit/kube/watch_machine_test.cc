@@ -4,7 +4,7 @@
 
 #include "src/kube/watch.h"
 
-namespace rempart::kube {
+namespace rempart::kube::watch_machine_test {
 namespace {
 
 using Kind = WatchStep::Kind;
@@ -294,4 +294,4 @@ TEST_F(WatchMachineTest, TimeDoesNotGoBackWithAList) {
 }
 
 }  // namespace
-}  // namespace rempart::kube
+}  // namespace rempart::kube::watch_machine_test

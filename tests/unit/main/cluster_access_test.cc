@@ -8,7 +8,7 @@
 #include "operator/api/names.h"
 #include "tests/unit/kube/fake_api.h"
 
-namespace rempart {
+namespace rempart::cluster_access_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -33,4 +33,4 @@ TEST(ReadQualifiedNodes, FromTheParametersThatThereAre) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::cluster_access_test

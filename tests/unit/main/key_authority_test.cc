@@ -9,7 +9,7 @@
 
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart {
+namespace rempart::key_authority_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -98,4 +98,4 @@ TEST_F(KeyAuthorityTest, NamesAFileThatCannotBeUsed) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::key_authority_test

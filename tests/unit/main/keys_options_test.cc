@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <vector>
 
-namespace rempart {
+namespace rempart::keys_options_test {
 namespace {
 
 using testing::HasSubstr;
@@ -79,4 +79,4 @@ TEST(KeysOptions, WhatIsPrintedInstead) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::keys_options_test

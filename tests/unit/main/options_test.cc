@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
-namespace rempart {
+namespace rempart::options_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -144,4 +144,4 @@ TEST(ParseOptions, HelpAndVersion) {
 }
 
 }  // namespace
-}  // namespace rempart
+}  // namespace rempart::options_test

@@ -12,7 +12,7 @@
 #include "src/manifest/json_reader.h"
 #include "src/manifest/yaml.h"
 
-namespace rempart::manifest {
+namespace rempart::manifest::field_lines_test {
 namespace {
 
 struct Case {
@@ -225,4 +225,4 @@ TEST(FieldLines, GoesThroughChildrenInTheOrderOfTheText) {
 }
 
 }  // namespace
-}  // namespace rempart::manifest
+}  // namespace rempart::manifest::field_lines_test

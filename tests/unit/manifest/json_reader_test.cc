@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace rempart::manifest {
+namespace rempart::manifest::json_reader_test {
 namespace {
 
 TEST(ReadJson, GivesWhatTheLibraryGives) {
@@ -65,4 +65,4 @@ TEST(ReadJson, DeepTextsCostNoStack) {
 }
 
 }  // namespace
-}  // namespace rempart::manifest
+}  // namespace rempart::manifest::json_reader_test

@@ -8,7 +8,7 @@
 
 #include "tests/unit/kube/temp_dir.h"
 
-namespace rempart::manifest {
+namespace rempart::manifest::manifest_files_test {
 namespace {
 
 using kube::test::TempDir;
@@ -104,4 +104,4 @@ TEST(ReadManifestFiles, IsBounded) {
 }
 
 }  // namespace
-}  // namespace rempart::manifest
+}  // namespace rempart::manifest::manifest_files_test

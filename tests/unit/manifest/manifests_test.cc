@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace rempart::manifest {
+namespace rempart::manifest::manifests_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -276,4 +276,4 @@ TEST(ReadDocument, AnyBytesComeBack) {
 }
 
 }  // namespace
-}  // namespace rempart::manifest
+}  // namespace rempart::manifest::manifests_test

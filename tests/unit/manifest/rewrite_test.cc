@@ -8,7 +8,7 @@
 #include "src/manifest/write_yaml.h"
 #include "src/manifest/yaml.h"
 
-namespace rempart::manifest {
+namespace rempart::manifest::rewrite_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -180,4 +180,4 @@ TEST(YamlBlock, ReadsBackToTheSameValue) {
 }
 
 }  // namespace
-}  // namespace rempart::manifest
+}  // namespace rempart::manifest::rewrite_test

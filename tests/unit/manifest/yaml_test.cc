@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <nlohmann/json.hpp>
 
-namespace rempart::manifest {
+namespace rempart::manifest::yaml_test {
 namespace {
 
 TEST(Yaml, TextKeepsWhatWasWritten) {
@@ -328,4 +328,4 @@ TEST(Yaml, AnyBytesAreRefusedOrRead) {
 }
 
 }  // namespace
-}  // namespace rempart::manifest
+}  // namespace rempart::manifest::yaml_test

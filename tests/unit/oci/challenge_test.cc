@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart::oci {
+namespace rempart::oci::challenge_test {
 namespace {
 
 TEST(ReadChallenge, TakesABearersParametersInAnyOrder) {
@@ -28,4 +28,4 @@ TEST(ReadChallenge, FindsNothingInRubbish) {
 }
 
 }  // namespace
-}  // namespace rempart::oci
+}  // namespace rempart::oci::challenge_test

@@ -6,7 +6,7 @@
 
 #include "src/crypto/digest.h"
 
-namespace rempart::oci {
+namespace rempart::oci::registry_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -166,4 +166,4 @@ TEST(ReadLogin, FindsTheHost) {
 }
 
 }  // namespace
-}  // namespace rempart::oci
+}  // namespace rempart::oci::registry_test

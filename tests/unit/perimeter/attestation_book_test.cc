@@ -7,7 +7,7 @@
 #include "tests/unit/kube/reconcile_fakes.h"
 #include "tests/unit/perimeter/attesting.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::attestation_book_test {
 namespace {
 
 using namespace test;
@@ -131,4 +131,4 @@ TEST_F(AttestationBookTest, ANodesReconcilesVerifyOnce) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::attestation_book_test

@@ -8,7 +8,7 @@
 #include "tests/unit/kube/reconcile_fakes.h"
 #include "tests/unit/perimeter/attesting.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::attestation_plan_test {
 namespace {
 
 using namespace test;
@@ -165,4 +165,4 @@ TEST(AttestationReconciler, WritesItsStatusOnce) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::attestation_plan_test

@@ -4,7 +4,7 @@
 
 #include "tests/unit/perimeter/attesting.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::attestation_test {
 namespace {
 
 using namespace test;
@@ -353,4 +353,4 @@ TEST(Attestation, MessagesAreBounded) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::attestation_test

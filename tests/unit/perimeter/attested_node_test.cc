@@ -9,7 +9,7 @@
 #include "operator/qualification/attestation_check.h"
 #include "tests/unit/perimeter/attesting.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::attested_node_test {
 namespace {
 
 using namespace test;
@@ -248,4 +248,4 @@ TEST(AttestedRegion, WhatIsSaidAgainIsNoEventAgain) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::attested_node_test

@@ -5,7 +5,7 @@
 #include "operator/qualification/qualification.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::claim_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -155,4 +155,4 @@ TEST(ViewOf, IsCheapForManyNodes) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::claim_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::declared_test {
 namespace {
 
 TEST(FullyDeclared, NamesEachFieldThatSaysNothing) {
@@ -60,4 +60,4 @@ TEST(FullyDeclared, NamesAllThereIsWithinAMessage) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::declared_test

@@ -11,7 +11,7 @@
 #include "tests/unit/kube/reconcile_fakes.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::gate_reconciler_test {
 namespace {
 
 using test::Labelled;
@@ -345,4 +345,4 @@ TEST(GateObject, NamesTellTheRegion) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::gate_reconciler_test

@@ -6,7 +6,7 @@
 #include "operator/nodes/region_plan.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::gate_status_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -212,4 +212,4 @@ TEST(GateStatus, SaysWhereAndWhatNoProbeShows) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::gate_status_test

@@ -5,7 +5,7 @@
 
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::guard_plan_test {
 namespace {
 
 using Enforcement = api::RegionRules::Enforcement;
@@ -238,4 +238,4 @@ TEST(Guards, TheOldestRegionThatGovernsDecides) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::guard_plan_test

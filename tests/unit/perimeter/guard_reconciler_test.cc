@@ -9,7 +9,7 @@
 #include "tests/unit/kube/reconcile_fakes.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::guard_reconciler_test {
 namespace {
 
 using test::Next;
@@ -202,4 +202,4 @@ TEST_F(GuardReconcilerTest, ANamespaceThatSomebodyElseWroteIsLookedAtAnew) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::guard_reconciler_test

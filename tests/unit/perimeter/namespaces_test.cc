@@ -4,7 +4,7 @@
 
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::namespaces_test {
 namespace {
 
 using test::Ptr;
@@ -59,4 +59,4 @@ TEST(Namespaces, OfAnUnreadableSelectorAreNotKnown) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::namespaces_test

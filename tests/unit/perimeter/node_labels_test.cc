@@ -7,7 +7,7 @@
 #include "operator/nodes/node_plan.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::node_labels_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -408,4 +408,4 @@ TEST(NodePatch, HoldsOnlyWhatDiffersAndTheVersionItWasDecidedOn) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::node_labels_test

@@ -5,7 +5,7 @@
 #include "operator/nodes/node_plan.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::node_taints_test {
 namespace {
 
 using test::Frankfurt;
@@ -96,4 +96,4 @@ TEST(OutsideTaint, ALeavingRegionAsksForNothing) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::node_taints_test

@@ -6,7 +6,7 @@
 #include "operator/qualification/profile_check.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::profile_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -235,4 +235,4 @@ TEST(NodePlanWithProfile, OneThatAppearsLabelsTheNode) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::profile_test

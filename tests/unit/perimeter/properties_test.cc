@@ -11,7 +11,7 @@
 #include "operator/nodes/node_plan.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::properties_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -397,4 +397,4 @@ RC_GTEST_PROP(LostSince, ReadsWhatItWrites, ()) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::properties_test

@@ -9,7 +9,7 @@
 #include "operator/api/node_marks.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::qualification_test {
 namespace {
 
 using test::Frankfurt;
@@ -259,4 +259,4 @@ TEST(SelfDescribed, IsOutUntilSomebodyElseConfirmsItWhereTheRegionListsWho) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::qualification_test

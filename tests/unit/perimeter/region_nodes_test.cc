@@ -6,7 +6,7 @@
 
 #include "tests/unit/perimeter/attesting.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::region_nodes_test {
 namespace {
 
 using test::Frankfurt;
@@ -141,4 +141,4 @@ TEST_F(RegionNodesTest, APodThatHasNotEndedKeepsTheRegionFromLeaving) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::region_nodes_test

@@ -9,7 +9,7 @@
 #include "tests/unit/kube/status_after.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::region_plan_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -430,4 +430,4 @@ TEST(RegionFinalizer, StandsWhileTheRegionIsUsedOrOnANode) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::region_plan_test

@@ -9,7 +9,7 @@
 #include "tests/unit/kube/reconcile_fakes.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::region_reconciler_test {
 namespace {
 
 using test::Frankfurt;
@@ -157,4 +157,4 @@ TEST_F(RegionReconcilerTest, APodThatHasNotEndedHoldsTheRegionAndItsNodes) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::region_reconciler_test

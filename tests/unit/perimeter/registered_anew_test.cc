@@ -6,7 +6,7 @@
 #include "operator/nodes/node_plan.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::registered_anew_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -150,4 +150,4 @@ TEST(RegisteredAnew, ARegionThatCannotBeReadLosesNothing) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::registered_anew_test

@@ -5,7 +5,7 @@
 
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::self_test_plan_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -173,4 +173,4 @@ TEST_F(SelfTestPlanTest, NoAnswerIsToldAfterAMinuteAndThenEachTime) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::self_test_plan_test

@@ -8,7 +8,7 @@
 
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::shipped_profiles_test {
 namespace {
 
 using test::ByProfile;
@@ -141,4 +141,4 @@ TEST(ShippedDefunct, WouldHaveExpiredOnThatDay) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::shipped_profiles_test

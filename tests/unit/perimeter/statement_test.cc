@@ -2,7 +2,7 @@
 
 #include "tests/unit/perimeter/attesting.h"
 
-namespace rempart::perimeter {
+namespace rempart::perimeter::statement_test {
 namespace {
 
 using namespace test;
@@ -190,4 +190,4 @@ TEST(Statement, IsMadeOnlyOfWhatCanBeRead) {
 }
 
 }  // namespace
-}  // namespace rempart::perimeter
+}  // namespace rempart::perimeter::statement_test

@@ -12,7 +12,7 @@
 #include "operator/api/observed.h"
 #include "tests/unit/kube/watch_fakes.h"
 
-namespace rempart::cache {
+namespace rempart::cache::watches_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -126,4 +126,4 @@ TEST_F(WatchesTest, SizesAreShown) {
 }
 
 }  // namespace
-}  // namespace rempart::cache
+}  // namespace rempart::cache::watches_test

@@ -17,7 +17,7 @@
 #include "tests/unit/kube/reconcile_fakes.h"
 #include "tests/unit/perimeter/builders.h"
 
-namespace rempart::cache {
+namespace rempart::cache::wiring_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -449,4 +449,4 @@ TEST_F(WokenTest, ManyWorkloadsGiveWayToTheRest) {
 }
 
 }  // namespace
-}  // namespace rempart::cache
+}  // namespace rempart::cache::wiring_test

@@ -16,7 +16,7 @@
 #include "src/pkcs11/token.h"
 #include "tests/support/soft_hsm.h"
 
-namespace rempart::pkcs11 {
+namespace rempart::pkcs11::fault_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -341,4 +341,4 @@ TEST_F(FaultTest, AHangingCallDoesNotKeepTheTokenFromEnding) {
 }
 
 }  // namespace
-}  // namespace rempart::pkcs11
+}  // namespace rempart::pkcs11::fault_test

@@ -12,7 +12,7 @@
 #include "src/pkcs11/module.h"
 #include "src/pkcs11/token.h"
 
-namespace rempart::pkcs11 {
+namespace rempart::pkcs11::other_module_test {
 namespace {
 
 constexpr char kModule[] = "libsoftokn3.so";
@@ -90,4 +90,4 @@ TEST_F(OtherModuleTest, ServesTheSameKeys) {
 }
 
 }  // namespace
-}  // namespace rempart::pkcs11
+}  // namespace rempart::pkcs11::other_module_test

@@ -13,7 +13,7 @@
 #include "src/pkcs11/token.h"
 #include "tests/support/soft_hsm.h"
 
-namespace rempart::pkcs11 {
+namespace rempart::pkcs11::prepare_token_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -108,4 +108,4 @@ TEST_F(PrepareTokenTest, NoTokenIsMadeBesideKeysThatAreNotShown) {
 }
 
 }  // namespace
-}  // namespace rempart::pkcs11
+}  // namespace rempart::pkcs11::prepare_token_test

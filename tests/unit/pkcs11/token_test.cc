@@ -12,7 +12,7 @@
 #include "src/crypto/public_key.h"
 #include "tests/support/soft_hsm.h"
 
-namespace rempart::pkcs11 {
+namespace rempart::pkcs11::token_test {
 namespace {
 
 using testing::ElementsAre;
@@ -159,4 +159,4 @@ TEST_F(TokenTest, GivesRandomBytes) {
 }
 
 }  // namespace
-}  // namespace rempart::pkcs11
+}  // namespace rempart::pkcs11::token_test

@@ -7,7 +7,7 @@
 
 #include "tests/unit/http/fixture.h"
 
-namespace rempart::rest {
+namespace rempart::rest::caller_test {
 namespace {
 
 using http::testing::Authority;
@@ -212,4 +212,4 @@ TEST(Address, IsHttpsOrLoopback) {
 }
 
 }  // namespace
-}  // namespace rempart::rest
+}  // namespace rempart::rest::caller_test

@@ -4,7 +4,7 @@
 #include "operator/rules/judge.h"
 #include "tests/unit/rules/builders.h"
 
-namespace rempart::rules {
+namespace rempart::rules::addon_test {
 namespace {
 
 // "RP-520 spec; …"
@@ -247,4 +247,4 @@ TEST(Attachments, AskForNoOtherNetworks) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::addon_test

@@ -4,7 +4,7 @@
 #include "operator/rules/evaluate.h"
 #include "operator/rules/rule.h"
 
-namespace rempart::rules {
+namespace rempart::rules::bindings_test {
 namespace {
 
 // A pod may have ten thousand containers, and a rule is asked of each: what stays bound makes every look-up longer.
@@ -20,4 +20,4 @@ TEST(Bindings, ANameStandsForOneValue) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::bindings_test

@@ -4,7 +4,7 @@
 #include "operator/rules/judge.h"
 #include "tests/unit/rules/builders.h"
 
-namespace rempart::rules {
+namespace rempart::rules::entry_test {
 namespace {
 
 using namespace std::string_literals;
@@ -167,4 +167,4 @@ TEST(Entry, RoutesLeadToServices) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::entry_test

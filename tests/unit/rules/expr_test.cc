@@ -9,7 +9,7 @@
 #include "operator/rules/cel.h"
 #include "operator/rules/evaluate.h"
 
-namespace rempart::rules {
+namespace rempart::rules::expr_test {
 namespace {
 
 const Text kName = Object()["metadata"]["name"].AsText();
@@ -178,4 +178,4 @@ TEST(Evaluate, AnUnknownNameFails) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::expr_test

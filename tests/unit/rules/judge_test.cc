@@ -8,7 +8,7 @@
 
 #include "tests/unit/rules/builders.h"
 
-namespace rempart::rules {
+namespace rempart::rules::judge_test {
 namespace {
 
 using ::testing::AllOf;
@@ -928,4 +928,4 @@ TEST(Judge, LabelsThatTheProfileRequiresAreChangedByThoseListed) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::judge_test

@@ -9,7 +9,7 @@
 
 #include "operator/api/names.h"
 
-namespace rempart::rules {
+namespace rempart::rules::kinds_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -90,4 +90,4 @@ TEST(Kinds, AnObjectIsJudgedByTheGatesThatSeeItself) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::kinds_test

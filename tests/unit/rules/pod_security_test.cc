@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace rempart::rules {
+namespace rempart::rules::pod_security_test {
 namespace {
 
 using PodSecurity = api::RegionRules::PodSecurity;
@@ -82,4 +82,4 @@ TEST(JudgePodSecurity, TakesWhatIsNoPod) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::pod_security_test

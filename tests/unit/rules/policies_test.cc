@@ -7,7 +7,7 @@
 #include "operator/rules/cel.h"
 #include "tests/unit/rules/builders.h"
 
-namespace rempart::rules {
+namespace rempart::rules::policies_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -256,4 +256,4 @@ TEST(TemplatePoliciesOf, WarnsWhoAppliesAWorkload) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::policies_test

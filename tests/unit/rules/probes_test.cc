@@ -9,7 +9,7 @@
 #include "operator/rules/judge.h"
 #include "tests/unit/rules/builders.h"
 
-namespace rempart::rules {
+namespace rempart::rules::probes_test {
 namespace {
 
 using ::testing::IsEmpty;
@@ -356,4 +356,4 @@ TEST(Sender, OfAServiceAccountIsInItsGroups) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::probes_test

@@ -8,7 +8,7 @@
 #include "operator/rules/cel.h"
 #include "tests/unit/rules/builders.h"
 
-namespace rempart::rules {
+namespace rempart::rules::validations_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -154,4 +154,4 @@ TEST(Validations, OneARuleWhereAllTogetherWouldBeTooLong) {
 }
 
 }  // namespace
-}  // namespace rempart::rules
+}  // namespace rempart::rules::validations_test

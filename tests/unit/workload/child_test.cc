@@ -7,7 +7,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::child_test {
 namespace {
 
 using test::Kind;
@@ -281,4 +281,4 @@ TEST(IsChildOf, ByControllerOrByTheUidThatWasWrittenDown) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::child_test

@@ -6,7 +6,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::claims_test {
 namespace {
 
 using test::Kind;
@@ -54,4 +54,4 @@ TEST(TellSmaller, HasTheCommandForAllOfThem) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::claims_test

@@ -7,7 +7,7 @@
 
 #include "tests/unit/workload/rounds.h"
 
-namespace rempart::workload {
+namespace rempart::workload::ended_job_test {
 namespace {
 
 using test::Changed;
@@ -119,4 +119,4 @@ TEST(EndedJob, StaysWhatItBecame) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::ended_job_test

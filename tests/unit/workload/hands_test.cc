@@ -9,7 +9,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::hands_test {
 namespace {
 
 using test::Kind;
@@ -101,4 +101,4 @@ TEST(PutBack, IsNothingWhereOnlyOthersFieldsDiffer) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::hands_test

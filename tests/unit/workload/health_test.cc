@@ -6,7 +6,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::health_test {
 namespace {
 
 using test::Changed;
@@ -237,4 +237,4 @@ INSTANTIATE_TEST_SUITE_P(
                   "False Paused", "(kubectl rollout resume deployment/web -n acme"}));
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::health_test

@@ -8,7 +8,7 @@
 #include "tests/unit/api/language.h"
 #include "tests/unit/workload/rounds.h"
 
-namespace rempart::workload {
+namespace rempart::workload::language_test {
 namespace {
 
 using api::test::IsFrench;
@@ -104,4 +104,4 @@ TEST(French, WhatBecomesOfTheChild) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::language_test

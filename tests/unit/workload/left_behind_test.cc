@@ -4,7 +4,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::left_behind_test {
 namespace {
 
 using test::kNow;
@@ -48,4 +48,4 @@ TEST_F(LeftBehindTest, AllOthersAreTheControllers) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::left_behind_test

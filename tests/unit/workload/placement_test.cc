@@ -10,7 +10,7 @@
 #include "operator/workload/selection.h"
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::placement_test {
 namespace {
 
 using test::Parse;
@@ -307,4 +307,4 @@ TEST(CheckPlacement, LabelsOfOurPrefixInASelectorAreBounded) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::placement_test

@@ -6,7 +6,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::pod_template_test {
 namespace {
 
 using test::Kind;
@@ -144,4 +144,4 @@ TEST(RenderTemplate, TheTenantsOwnConstraintStays) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::pod_template_test

@@ -11,7 +11,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::pod_trial_test {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT: durations in tables
@@ -232,4 +232,4 @@ TEST(ClaimsOf, AreThoseOfTheFirstPodThatIsMissing) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::pod_trial_test

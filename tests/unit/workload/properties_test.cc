@@ -8,7 +8,7 @@
 #include "operator/workload/selection.h"
 #include "tests/unit/workload/rounds.h"
 
-namespace rempart::workload {
+namespace rempart::workload::properties_test {
 namespace {
 
 using test::Do;
@@ -314,4 +314,4 @@ RC_GTEST_PROP(PlanStatusIsStable, OnItsOwnResult, ()) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::properties_test

@@ -5,7 +5,7 @@
 
 #include <ostream>
 
-namespace rempart::workload {
+namespace rempart::workload::refusal_test {
 namespace {
 
 using ::testing::EndsWith;
@@ -76,4 +76,4 @@ TEST(ReadRefusal, LosesItsMiddleWhereItIsLong) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::refusal_test

@@ -9,7 +9,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::remake_test {
 namespace {
 
 using test::Kind;
@@ -118,4 +118,4 @@ TEST(Remake, OfTheOtherKindsTakesPodsOnlyWhereNothingElseHelps) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::remake_test

@@ -7,7 +7,7 @@
 
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::selection_test {
 namespace {
 
 using test::Parse;
@@ -131,4 +131,4 @@ TEST(KnownValues, AreThoseOfTheRegionsNodes) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::selection_test

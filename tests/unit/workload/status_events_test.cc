@@ -6,7 +6,7 @@
 
 #include "tests/unit/workload/rounds.h"
 
-namespace rempart::workload {
+namespace rempart::workload::status_events_test {
 namespace {
 
 using test::EventsOf;
@@ -130,4 +130,4 @@ TEST(PlanStatusEvents, StallsAreToldOnce) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::status_events_test

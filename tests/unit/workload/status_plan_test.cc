@@ -5,7 +5,7 @@
 #include "operator/api/conditions.h"
 #include "tests/unit/workload/rounds.h"
 
-namespace rempart::workload {
+namespace rempart::workload::status_plan_test {
 namespace {
 
 using test::Do;
@@ -305,4 +305,4 @@ TEST(PlanStatus, MessagesAreBounded) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::status_plan_test

@@ -6,7 +6,7 @@
 
 #include "tests/unit/workload/rounds.h"
 
-namespace rempart::workload {
+namespace rempart::workload::stuck_test {
 namespace {
 
 using test::ChangeChild;
@@ -147,4 +147,4 @@ TEST(Stuck, IsWrittenOnce) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::stuck_test

@@ -6,7 +6,7 @@
 
 #include "src/base/json.h"
 
-namespace rempart::workload {
+namespace rempart::workload::supplies_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -168,4 +168,4 @@ TEST_F(SuppliesTest, WaitsForItsKeysAndSaysSo) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::supplies_test

@@ -6,7 +6,7 @@
 
 #include "tests/unit/workload/rounds.h"
 
-namespace rempart::workload {
+namespace rempart::workload::workload_plan_test {
 namespace {
 
 using test::Do;
@@ -603,4 +603,4 @@ TEST(ReadApplied, ReadsWhatWasWrittenAndNothingElse) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::workload_plan_test

@@ -12,7 +12,7 @@
 #include "tests/unit/kube/reconcile_fakes.h"
 #include "tests/unit/workload/builders.h"
 
-namespace rempart::workload {
+namespace rempart::workload::workload_reconciler_test {
 namespace {
 
 // Objects by path; an apply is a merge, which is what it comes to where nobody else writes.
@@ -441,4 +441,4 @@ TEST_F(WorkloadReconcilerTest, AWorkloadThatIsGoneIsForgotten) {
 }
 
 }  // namespace
-}  // namespace rempart::workload
+}  // namespace rempart::workload::workload_reconciler_test

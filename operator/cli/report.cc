@@ -10,8 +10,11 @@
 
 #include "operator/api/language.h"
 #include "operator/api/names.h"
+#include "operator/api/node_marks.h"
 #include "operator/cli/report_page.h"
+#include "operator/rules/policies.h"
 #include "src/base/printable.h"
+#include "src/kube/label_selector.h"
 
 namespace rempart::cli {
 namespace {
@@ -54,7 +57,7 @@ class Writer {
     Head();
     if (facts_.regions.empty())
       page_.Text(Say("The cluster has no SovereignRegion.", "Le cluster n'a aucune SovereignRegion."));
-    for (const Json& object : facts_.regions) Region(ReadStatus(object, settings_.rules));
+    for (const Json& object : facts_.regions) Region(ReadStatus(object, settings_.rules), GovernedBy(object));
     Releases();
     if (!facts_.left_out.empty()) {
       page_.Section(Say("Not in this report", "Absent de ce rapport"));
@@ -72,7 +75,7 @@ class Writer {
                  {Say("Made by", "Établi par"), settings_.tool_version}});
   }
 
-  void Region(const RegionStatus& region) {
+  void Region(const RegionStatus& region, const std::vector<std::string>& governed) {
     page_.Chapter(fmt::format("{} {}", Say("Region", "Région"), region.name));
     const auto [holds, verdict] = VerdictOf(region);
     page_.Verdict(holds, verdict, region.ready ? region.ready->message : "");
@@ -81,6 +84,7 @@ class Writer {
                  {Say("Nodes outside", "Nœuds hors de la région"), CountText(region.outside)},
                  {Say("Namespaces governed", "Espaces de noms gouvernés"), CountText(region.governed)}});
     Nodes(region);
+    Pods(region, governed);
     Workloads(region);
     Gate(region);
     Violations(region);
@@ -108,9 +112,44 @@ class Writer {
     More(nodes.size());
   }
 
-  void Workloads(const RegionStatus& region) {
+  std::vector<std::string> GovernedBy(const Json& object) const {
+    std::vector<std::string> names;
+    const auto view = kube::ParseOnThread(object.dump());
+    const auto region = view ? api::DecodeSovereignRegion(*view) : Fail(Error(view.error()));
+    if (!region) return names;
+    const auto selector = kube::LabelSelector::Of(rules::NamespaceSelectorOf(*region, {}));
+    for (const api::Namespace& ns : facts_.namespaces)
+      if (selector && selector->Matches(ns.labels)) names.push_back(ns.meta.key.name);
+    return names;
+  }
+
+  // All pods of the region's namespaces, whoever made them.
+  void Pods(const RegionStatus& region, const std::vector<std::string>& governed) {
     page_.Section(Say("What runs where", "Ce qui tourne, et où"));
+    std::map<std::string, std::string> zone_of;
+    for (const ReportNode& node : facts_.nodes)
+      if (node.region == region.name) zone_of.emplace(node.name, node.zone);
+    std::vector<Row> rows;
+    for (const std::string& ns : governed | std::views::take(kReportRows)) {
+      const auto pods = facts_.pods.find(ns);
+      if (pods == facts_.pods.end()) continue;
+      std::map<std::string, std::int64_t> inside, outside;
+      for (const auto& [node, count] : pods->second) {
+        const auto zone = zone_of.find(node);
+        (zone == zone_of.end() ? outside[node] : inside[zone->second]) += count;
+      }
+      rows.push_back({ns, Spread(inside), outside.empty() ? Say("none", "aucun") : Spread(outside)});
+    }
+    page_.Table({Say("Namespace", "Espace de noms"), Say("Pods by zone", "Pods par zone"),
+                 Say("Pods outside the region, by node", "Pods hors de la région, par nœud")},
+                rows);
+    More(governed.size());
+  }
+
+  void Workloads(const RegionStatus& region) {
     const auto workloads = Of(facts_.workloads, [&](const ReportWorkload& one) { return one.region == region.name; });
+    if (workloads.empty()) return;
+    page_.Section("TenantWorkloads");
     std::vector<Row> rows;
     for (const ReportWorkload* one : workloads | std::views::take(kReportRows))
       rows.push_back({one->ns + "/" + one->name, one->kind, Spread(one->zones),
@@ -204,7 +243,9 @@ class Writer {
 
 ReportNode ReadReportNode(kube::View node) {
   const kube::View labels = node["metadata"]["labels"];
-  return {ShownText(node["metadata"]["name"]), ShownText(labels[api::kNodeRegionLabel]),
+  // A lost node keeps its region's label for the grace period.
+  const bool lost = labels[api::kNodeRegionLabel].Str() == labels[api::kNodeLostRegionLabel].Str();
+  return {ShownText(node["metadata"]["name"]), lost ? "" : ShownText(labels[api::kNodeRegionLabel]),
           ShownText(labels[api::kTopologyZone]), ShownText(node["spec"]["providerID"])};
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/api/observed.h"
 #include "operator/api/sovereign_region.h"
 #include "operator/cli/status.h"
 #include "src/base/clock.h"
@@ -45,6 +46,8 @@ struct ReportFacts {
   std::vector<Json> regions;  // SovereignRegions as the API server gives them
   std::vector<ReportNode> nodes;
   std::vector<ReportWorkload> workloads;
+  std::vector<api::Namespace> namespaces;
+  std::map<std::string, std::map<std::string, std::int64_t>> pods;  // that have not ended, by namespace and node
   std::vector<ReportKey> keys;
   std::vector<ReportRelease> releases;
   std::vector<std::string> left_out;  // what could not be read, and why

@@ -19,6 +19,21 @@ void ReadAll(kube::Api& api, const kube::Resource& resource, T (*read)(kube::Vie
   if (!listed && listed.error().kind != ErrorKind::kNotFound) left_out.push_back(listed.error().message);
 }
 
+// Pods are counted and not kept.
+void ReadPods(kube::Api& api, cli::ReportFacts& facts) {
+  const auto keep = [&](kube::View object) {
+    if (auto ns = api::DecodeNamespace(object)) facts.namespaces.push_back(*std::move(ns));
+  };
+  const auto count = [&](kube::View pod) {
+    ++facts.pods[std::string(pod["metadata"]["namespace"].Str())][std::string(pod["spec"]["nodeName"].Str())];
+  };
+  const std::string running =
+      "fieldSelector=" + kube::Escape("spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed");
+  Status listed = kube::ForEachListed(api, api::kNamespaces, {.purpose = "for the report"}, keep, {});
+  if (listed) listed = kube::ForEachListed(api, api::kPods, {.query = running, .purpose = "for the report"}, count, {});
+  if (!listed) facts.left_out.push_back(listed.error().message);
+}
+
 }  // namespace
 
 Result<cli::ReportFacts> ReadReportFacts(kube::Api& api) {
@@ -34,6 +49,7 @@ Result<cli::ReportFacts> ReadReportFacts(kube::Api& api) {
     facts.left_out.push_back(system.error().message);
   }
   ReadAll(api, api::kNodes, cli::ReadReportNode, facts.nodes, facts.left_out);
+  if (!facts.nodes.empty()) ReadPods(api, facts);  // without nodes all would seem to be outside
   ReadAll(api, api::kWorkloads, cli::ReadReportWorkload, facts.workloads, facts.left_out);
   ReadAll(api, api::kTenantKeys, cli::ReadReportKey, facts.keys, facts.left_out);
   ReadAll(api, api::kReleases, cli::ReadReportRelease, facts.releases, facts.left_out);

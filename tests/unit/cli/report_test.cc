@@ -107,5 +107,19 @@ TEST(ReportPage, SaysWhatIsMissing) {
   EXPECT_THAT(Page({}), HasSubstr("The cluster has no SovereignRegion."));
 }
 
+TEST(ReportPage, CountsAllPodsAndTakesALostNodeForOutside) {
+  ReportFacts facts = France();
+  facts.regions.front()["metadata"].update({{"uid", "u"}, {"resourceVersion", "1"}});
+  facts.nodes.push_back(Read(ReadReportNode, R"({"metadata": {"name": "lost-1", "labels": {
+      "rempart.node-restriction.kubernetes.io/region": "france", "rempart.node-restriction.kubernetes.io/lost-region": "france"}}})"));
+  facts.namespaces.resize(2);
+  facts.namespaces[0].meta.key.name = "acme";
+  facts.namespaces[0].labels = {{"rempart.dev/region", "france"}};
+  facts.namespaces[1].meta.key.name = "ungoverned";
+  facts.pods = {{"acme", {{"paris-1", 5}, {"lost-1", 2}}}, {"ungoverned", {{"paris-1", 1}}}};
+  EXPECT_THAT(Page(facts), AllOf(HasSubstr("<td>acme</td><td>fr-par-1: 5</td><td>lost-1: 2</td>"),
+                                 Not(HasSubstr("<td>lost-1</td>")), Not(HasSubstr("ungoverned"))));
+}
+
 }  // namespace
 }  // namespace rempart::cli::report_test

@@ -76,6 +76,7 @@ NoticePlan PlanNotices(const std::vector<Notice>& before, const Happened& happen
         continue;
       if (notice.state == Delivery::kSending) Settle(notice, sending(notice), now);
       if (notice.state == Delivery::kWaiting) {
+        if (event == Happening::kApprovalNeeded && happened.withdrawn) continue;
         const WallTime due = notice.tried ? *notice.tried + WaitAfter(notice.tries) : now;
         if (due <= now) {
           notice.state = Delivery::kSending;

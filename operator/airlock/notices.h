@@ -52,7 +52,8 @@ struct NoticePlan {
 struct Happened {
   std::set<api::Happening> events;  // what is so now, or has just come to be so: told once an attempt
   int attempt = 1;
-  bool approved = false;  // approvals that are needed after this are needed anew
+  bool approved = false;   // approvals that are needed after this are needed anew
+  bool withdrawn = false;  // it will not run, so nobody is asked to approve it
 };
 NoticePlan PlanNotices(const std::vector<Notice>& before, const Happened& happened,
                        const std::vector<api::Recipient>& recipients,

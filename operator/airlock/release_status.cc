@@ -220,6 +220,7 @@ Happened HappenedTo(const ReleaseFacts& facts, const Progress& before) {
     return std::ranges::find(states, one) != states.end();
   };
   const bool may_run = release.Usable() && !release.meta.deleting && !release.aborted && !facts.outdated;
+  happened.withdrawn = !may_run;
   if (may_run && facts.verification.result == Verification::kVerified && !facts.approval.enough &&
       is_one_of(state, {State::kPending, State::kRollingOut, State::kPaused}))
     happened.events.insert(api::Happening::kApprovalNeeded);

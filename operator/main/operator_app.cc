@@ -19,6 +19,7 @@
 #include "operator/nodes/controllers.h"
 #include "operator/qualification/memory.h"
 #include "operator/workload/controllers.h"
+#include "src/base/encoding.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/base/one_moment.h"
@@ -150,7 +151,10 @@ class OperatorApp {
     const auto token = [folder = options_.service_tokens](const std::string& host) -> std::string {
       if (folder.empty()) return "";
       const auto content = ReadFile(folder + "/" + host, kMaxToken);
-      if (content) return content->substr(0, content->find_first_of(" \t\r\n"));
+      if (content) {
+        const std::string text = ToUtf8(*content);
+        return text.substr(0, text.find_first_of(" \t\r\n"));
+      }
       if (content.error().kind != ErrorKind::kNotFound)
         log::Warn("a service's token cannot be read", {{"error", content.error()}});
       return "";

@@ -61,9 +61,11 @@ struct Exchange {
   std::condition_variable_any ended;
   std::optional<Result<Answer>> result;  // under the mutex
   std::atomic<bool> sent = false;        // all of the request
+  std::atomic<bool> taken = false;       // the answer began with a status of 2xx
 
   void End(Result<Answer> with) {
     const std::scoped_lock lock(mutex);
+    if (!with && taken) with.error().reason = kNoAnswer;
     result = std::move(with);
     ended.notify_all();
   }
@@ -117,7 +119,10 @@ class SdkCaller final : public Caller {
     client.meter->received = 0;
     client.meter->limit = call.max_answer_bytes + kAroundBody;
     client.http->request(RequestOf(service, call, exchange, body), cancel.get_token())
-        .then([](const web::http::http_response& response) { return response.content_ready(); })
+        .then([exchange](const web::http::http_response& response) {
+          exchange->taken = response.status_code() / 100 == 2;
+          return response.content_ready();
+        })
         .then([exchange, body, meter = client.meter, limit = call.max_answer_bytes](
                   const pplx::task<web::http::http_response>& done) {  // always runs: no exception is left unseen
           exchange->End(Take(done, body, *meter, limit));

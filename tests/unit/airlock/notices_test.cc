@@ -182,5 +182,13 @@ TEST(ReleaseStatus, GatesAndNoticesSurviveARestart) {
   EXPECT_TRUE(PlanReleaseStatus(facts, kStart + 3min).patch.is_null()) << "nothing is written twice";
 }
 
+TEST_F(NoticesTest, NobodyIsAskedToApproveWhatWasWithdrawn) {
+  result = {Sending::kNotArrived, "no connection"};
+  Round({Happening::kApprovalNeeded});
+  const auto sending = [&](const Notice&) { return result; };
+  EXPECT_EQ(PlanNotices(status, {}, recipients, sending, now + 1min).send.size(), 1U);
+  EXPECT_TRUE(PlanNotices(status, {.withdrawn = true}, recipients, sending, now + 1min).notices.empty());
+}
+
 }  // namespace
 }  // namespace rempart::airlock::notices_test

@@ -211,5 +211,14 @@ TEST(Address, IsHttpsOrLoopback) {
   EXPECT_EQ(HostOf("https://Chat.sas.example:8443/hooks/s3cret"), "chat.sas.example");
 }
 
+TEST_F(CallerTest, WhatWasTakenIsNotForRepeatingWhateverTheBody) {
+  const RawServer server(WithTls(), RawServer::Loop([](Connection& connection, const SeenRequest&) {
+                           connection.Answer(std::string(8192, 'x'));
+                         }));
+  const auto answer = Ask(server, {.method = "POST", .json = "{}", .max_answer_bytes = 1024});
+  ASSERT_FALSE(answer);
+  EXPECT_EQ(answer.error().reason, kNoAnswer);
+}
+
 }  // namespace
 }  // namespace rempart::rest::caller_test

@@ -232,7 +232,7 @@ class Fixer {
   // Why it cannot be said of a container that it does not run as root; "" where it can.
   struct User {
     std::string why;
-    bool is_root = false;  // and not only unknown
+    bool may_be_root = false;  // it is, or nothing says that it is not
   };
   User UserOf(const Json& pod, const Json& container) {
     const Json &own = ValueAt(container, {"securityContext", "runAsUser"}),
@@ -243,8 +243,10 @@ class Fixer {
                  ? User{}
                  : User{"runs as root by its runAsUser: name another user that it works as", true};
     const std::string image = TextOrEmpty(ValueAt(container, {"image"}));
+    const Json& says = ValueAt(container, {"securityContext", "runAsNonRoot"});
+    const bool undeclared = (says.is_null() ? ValueAt(pod, {"spec", "securityContext", "runAsNonRoot"}) : says) != true;
     if (!rules_.images || image.empty())
-      return {"whether it runs as root is not known: say runAsUser, and runAsNonRoot"};
+      return {"whether it runs as root is not known: say runAsUser, and runAsNonRoot", undeclared};
     switch (images_.Of(image, *rules_.images).user) {
       case Image::User::kNumber:
         return {};
@@ -258,7 +260,8 @@ class Fixer {
         break;
     }
     return {"whether image " + image +
-            " runs as root is not known: say runAsUser and runAsNonRoot, or `user` in the lock file"};
+                " runs as root is not known: say runAsUser and runAsNonRoot, or `user` in the lock file",
+            undeclared};
   }
 
   void MendSecurity(const Found& found, const std::string& field) {
@@ -281,7 +284,7 @@ class Fixer {
     if (ends_with(".allowPrivilegeEscalation") && !is_mighty) return Set(field, false);
     if (ends_with(".capabilities.drop")) {
       // Root without capabilities may not even change its user, as many images do at their start.
-      if (const User user = UserOf(pod, container); user.is_root) {
+      if (const User user = UserOf(pod, container); user.may_be_root) {
         why_[field] = user.why;
       } else if (!is_mighty) {
         Set(field, Json::array({"ALL"}));

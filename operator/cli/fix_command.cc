@@ -17,6 +17,8 @@
 #include "operator/cli/judged_objects.h"
 #include "operator/cli/jurisdiction.h"
 #include "operator/cli/known_kinds.h"
+#include "src/base/encoding.h"
+#include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/base/read_file.h"
 #include "src/manifest/manifest_files.h"
@@ -174,9 +176,12 @@ bool IsJson(const File& file) {
 void AddPolicies(std::vector<FixPart>& parts, const Jurisdiction& regions, bool in_place, std::vector<File>& files,
                  std::vector<Outcome>& outcomes) {
   InboundTraffic traffic;
-  std::vector<std::pair<std::size_t, bool>> objects;  // the file, and whether the namespace is written
+  std::vector<std::pair<std::size_t, bool>> objects;    // the file, and whether the namespace is written
+  std::set<std::pair<std::string, std::string>> taken;  // policies' namespaces and names
   for (const FixPart& part : parts)
     for (const auto& [ns, states_namespace, object] : part.traffic) {
+      if (MemberText(object, "kind") == "NetworkPolicy")
+        taken.emplace(ns, TextOrEmpty(ValueAt(object, {"metadata", "name"})));
       traffic.Add(objects.size(), ns, object);
       objects.emplace_back(part.file, states_namespace);
     }
@@ -202,20 +207,27 @@ void AddPolicies(std::vector<FixPart>& parts, const Jurisdiction& regions, bool 
       outcome.left.push_back({"", "",
                               "the region's default-deny policy keeps " + cut.sender + " from Service " + cut.service +
                                   ", whose pods are not known here: write a NetworkPolicy that lets it in"});
+    } else if (taken.contains({cut.ns, policy["metadata"]["name"].get<std::string>()})) {
+      outcome.left.push_back({"", "",
+                              "it keeps " + cut.sender + " out: add to its spec.ingress " +
+                                  policy["spec"]["ingress"][0].dump(-1, ' ', false, Json::error_handler_t::replace)});
     } else if (in_place && IsJson(files[file])) {
       outcome.left.push_back({"", "",
                               "a JSON file holds one value, so put this beside it, to let " + cut.sender +
                                   " in: " + policy.dump(-1, ' ', false, Json::error_handler_t::replace)});
     } else {
-      files[file].added += IsJson(files[file]) ? policy.dump(2, ' ', false, Json::error_handler_t::replace) + "\n"
-                                               : "---\n" + manifest::YamlBlock(policy) + "\n";
+      // Several files are printed as one stream of YAML.
+      files[file].added += IsJson(files[file]) && files.size() == 1
+                               ? policy.dump(2, ' ', false, Json::error_handler_t::replace) + "\n"
+                               : "---\n" + manifest::YamlBlock(policy) + "\n";
       outcome.changes.push_back({"", "", "lets " + cut.sender + " in, whom the default-deny policy would keep out"});
     }
     outcomes.push_back(std::move(outcome));
   }
 }
 
-std::string TextOf(const File& file, const std::vector<FixPart>& parts, std::size_t number) {
+// `alone`: it is not joined with others, so it may keep its encoding.
+std::string TextOf(const File& file, const std::vector<FixPart>& parts, std::size_t number, bool alone) {
   std::string text;
   std::size_t at = 0;
   bool changed = !file.added.empty();
@@ -225,7 +237,7 @@ std::string TextOf(const File& file, const std::vector<FixPart>& parts, std::siz
     text.append(file.text, at, part.begin - at).append(*part.written);
     at = part.begin + part.size;
   }
-  if (!changed) return file.original;
+  if (!changed) return alone ? file.original : file.text;
   text.append(file.text, at);
   if (!file.added.empty() && !text.empty() && !text.ends_with('\n')) text += '\n';
   text += file.added;
@@ -299,7 +311,7 @@ Result<Json> ReadValues(const std::string& file) {
   if (file.empty()) return Json();
   const auto content = ReadFile(file, kMaxValues);
   if (!content) return Fail(Error(content.error()));
-  auto values = manifest::ParseYaml(*content, manifest::YamlScalars::kKubernetes, {kMaxValues, 200'000, 50});
+  auto values = manifest::ParseYaml(ToUtf8(*content), manifest::YamlScalars::kKubernetes, {kMaxValues, 200'000, 50});
   if (!values) return Fail(std::move(values.error()).While(file));
   return values;
 }
@@ -329,7 +341,8 @@ CLI::App* AddFixCommand(CLI::App& app, FixArguments& arguments) {
       "  helm template web chart -n acme | kubectl rempart fix -n acme --lock images.yaml - | kubectl apply -n acme -f "
       "-\n"
       "  kubectl rempart fix --region france.yaml --in-place manifests/\n"
-      "  helm install web chart -n acme --post-renderer kubectl-rempart --post-renderer-args fix");
+      "  helm install web chart -n acme --post-renderer kubectl-rempart --post-renderer-args fix \\\n"
+      "    --post-renderer-args -nacme");
   fix->add_option("PATH", arguments.paths, "Files, directories, - for stdin; default stdin");
   fix->add_option("-f,--filename", arguments.files, "The same, as kubectl has it; can be repeated")
       ->allow_extra_args(false);
@@ -413,13 +426,15 @@ CommandResult Fix(const FixArguments& arguments, const FixWorld& world) {
   }
   AddPolicies(parts, **regions, arguments.in_place, files, outcomes);
   for (std::size_t i = 0; i < files.size(); ++i) {
-    std::string text = TextOf(files[i], parts, i);
+    std::string text = TextOf(files[i], parts, i, arguments.in_place || files.size() == 1);
     if (arguments.in_place) {
       if (text == files[i].original) continue;
       if (const auto written = world.write(files[i].name, text); !written) return Unusable(written.error().message);
       continue;
     }
-    if (!result.output.empty() && !text.starts_with("---")) result.output += "---\n";
+    // kubectl takes a stream that begins as JSON for JSON to its end.
+    if ((!result.output.empty() || (files.size() > 1 && IsJson(files[i]))) && !text.starts_with("---"))
+      result.output += "---\n";
     result.output += text;
     if (!result.output.empty() && !result.output.ends_with('\n') && i + 1 < files.size()) result.output += '\n';
   }

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "src/base/encoding.h"
+#include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/manifest/write_yaml.h"
 #include "src/manifest/yaml.h"
@@ -23,11 +24,6 @@ bool IsAllowed(const ImageName& name, const std::vector<std::string>& registries
   return registries.empty() || std::ranges::any_of(registries, [&](const std::string& one) {
            return name.registry == one || name.Path() == one || name.Path().starts_with(one + "/");
          });
-}
-
-std::string TextAt(const Json& of, const char* member) {
-  const auto at = of.is_object() ? of.find(member) : of.end();
-  return of.is_object() && at != of.end() && at->is_string() ? at->get<std::string>() : std::string();
 }
 
 Image::User UserOf(const KnownImage& known) {
@@ -83,24 +79,24 @@ Status ImageBook::AddLock(std::string content, const std::string& file) {
   for (std::size_t i = 0; i < images->size(); ++i) {
     const Json& one = (*images)[i];
     const auto entry_refused = [&](const std::string& why) { return refuse(fmt::format("images[{}] {}", i, why)); };
-    if (const std::string image = TextAt(one, "image"); !image.empty()) {  // an ImagesLock
+    if (const std::string image = MemberText(one, "image"); !image.empty()) {  // an ImagesLock
       const ImageName target = ParseImage(image);
       if (!IsDigest(target.digest)) return entry_refused("has an image without sha256 digest");
       const auto annotations = one.find("annotations");
-      const std::string id = annotations == one.end() ? "" : TextAt(*annotations, kOfKbld);
-      const ImageName named = ParseImage(id.empty() ? image : id);
-      locked_[WithTag(named.Path(), named.tag)] = {WithTag(target.Path(), target.tag), {target.digest}};
+      const std::string id = annotations == one.end() ? "" : MemberText(*annotations, kOfKbld);
+      const ImageName named = ParseImage(id.empty() ? WithTag(target.Path(), target.tag) : id);
+      locked_[named.ToString()] = {WithTag(target.Path(), target.tag), {target.digest}};
       continue;
     }
-    const std::string name = TextAt(one, "name"), digest = TextAt(one, "digest");
+    const std::string name = MemberText(one, "name"), digest = MemberText(one, "digest");
     if (name.empty()) return entry_refused("has no name");
     if (!IsDigest(digest)) return entry_refused("has no digest, sha256: and 64 hexadecimal digits");
     const ImageName named = ParseImage(name);
-    std::string new_name = TextAt(one, "newName");
-    const std::string new_tag = TextAt(one, "newTag");
+    std::string new_name = MemberText(one, "newName");
+    const std::string new_tag = MemberText(one, "newTag");
     if (!new_name.empty()) new_name = WithTag(new_name, new_tag.empty() ? named.tag : new_tag);
-    const KnownImage known{digest, TextAt(one, "user"), one.contains("user")};
-    locked_[WithTag(named.Path(), named.tag)] = {new_name, known};
+    const KnownImage known{digest, MemberText(one, "user"), one.contains("user")};
+    locked_[named.ToString()] = {new_name, known};
     by_digest_[digest] = known;
   }
   return {};
@@ -132,16 +128,19 @@ Result<KnownImage> ImageBook::Ask(const ImageName& target) {
 
 Image ImageBook::Of(const std::string& image, const api::RegionRules::Images& rules) {
   const ImageName name = ParseImage(image);
-  const std::string key = WithTag(name.Path(), name.tag);
   const std::scoped_lock lock(mutex_);
-  const auto locked = locked_.find(key);
+  auto locked = locked_.find(name.ToString());
+  if (locked == locked_.end()) locked = locked_.find(WithTag(name.Path(), name.tag));
   const bool is_locked = locked != locked_.end();
   // What is written keeps its form where only the digest is new: `web:1` of an allowed registry is not made longer.
   std::string target = WithTag(TargetOf(name, rules), name.tag);
   if (is_locked && !locked->second.reference.empty()) target = locked->second.reference;
   KnownImage known = is_locked ? locked->second.known : KnownImage{};
-  if (const auto same = by_digest_.find(name.digest); !is_locked && same != by_digest_.end()) known = same->second;
-  if (!name.digest.empty()) known.digest = name.digest;
+  // A digest in the manifest says which image it is, whatever its tag stands for today.
+  if (!name.digest.empty() && name.digest != known.digest) {
+    const auto same = by_digest_.find(name.digest);
+    known = same == by_digest_.end() ? KnownImage{name.digest} : same->second;
+  }
   Image found{target, "", Image::User::kUnknown};
   if (settings_.ask && (known.digest.empty() || !known.has_user)) {
     ImageName wanted = ParseImage(target);
@@ -150,7 +149,7 @@ Image ImageBook::Of(const std::string& image, const api::RegionRules::Images& ru
       if (known.digest.empty()) known.digest = answer->digest;
       known.user = answer->user;
       known.has_user = answer->has_user;
-      locked_[key] = {target, known};
+      locked_[name.ToString()] = {target, known};
       by_digest_[known.digest] = known;
     } else if (known.digest.empty()) {
       found.problem =

@@ -21,19 +21,24 @@ void ForEach(const Json& list, const Each& each) {
 constexpr char kController[] = "the ingress controller", kGateway[] = "the gateway";
 constexpr std::string_view kRoutes = "gateway.networking.k8s.io";
 
-// Whether the policy lets in who is not in its namespace.
-bool LetsOthersIn(const Json& spec) {
-  const Json& types = ValueAt(spec, {"policyTypes"});
-  if (types.is_array() && std::ranges::find(types, Json("Ingress")) == types.end()) return false;
-  bool lets = false;
-  ForEach(ValueAt(spec, {"ingress"}), [&](const Json& rule) {
-    const Json& from = ValueAt(rule, {"from"});
-    lets = lets || !from.is_array() || from.empty();
-    ForEach(from, [&](const Json& peer) {
-      lets = lets || !ValueAt(peer, {"namespaceSelector"}).is_null() || !ValueAt(peer, {"ipBlock"}).is_null();
-    });
+// Whether a policy's rule lets in who is not in its namespace. Only addresses tell of one who is no pod.
+bool LetsOthersIn(const Json& rule, bool from_pods) {
+  const Json& from = ValueAt(rule, {"from"});
+  return !from.is_array() || from.empty() || std::ranges::any_of(from, [&](const Json& peer) {
+    return !ValueAt(peer, {"ipBlock"}).is_null() || (from_pods && !ValueAt(peer, {"namespaceSelector"}).is_null());
   });
-  return lets;
+}
+
+// Only pods know which number a port's name stands for, so a name and a number count as the same.
+bool Opens(const Json& rule, const Inbound::Port& wanted) {
+  const Json& ports = ValueAt(rule, {"ports"});
+  return !ports.is_array() || ports.empty() || std::ranges::any_of(ports, [&](const Json& one) {
+    const std::string protocol = MemberText(one, "protocol");
+    if ((protocol.empty() ? "TCP" : protocol) != wanted.protocol) return false;
+    const Json &first = ValueAt(one, {"port"}), &last = ValueAt(one, {"endPort"});
+    if (first.is_null() || first.is_string() != wanted.port.is_string()) return true;
+    return first == wanted.port || (last.is_number() && first <= wanted.port && wanted.port <= last);
+  });
 }
 
 // Whether a policy for pods of `selector` is about those that a Service finds by `labels`. Pods may have more labels
@@ -99,7 +104,9 @@ void InboundTraffic::Add(std::size_t object, const std::string& ns, const Json& 
   } else if (kind == "Ingress") {
     AddIngress(object, ns, what, spec);
   } else if (kind == "NetworkPolicy") {
-    if (LetsOthersIn(spec)) policies_.push_back({ns, ValueAt(spec, {"podSelector"})});
+    const Json& types = ValueAt(spec, {"policyTypes"});
+    if (!types.is_array() || std::ranges::find(types, Json("Ingress")) != types.end())
+      policies_.push_back({ns, ValueAt(spec, {"podSelector"}), ValueAt(spec, {"ingress"})});
   } else if (kind.ends_with("Route")) {
     ForEach(ValueAt(spec, {"rules"}), [&](const Json& rule) {
       ForEach(ValueAt(rule, {"backendRefs"}), [&](const Json& backend) {
@@ -134,11 +141,18 @@ std::vector<Inbound> InboundTraffic::CutOff() const {
         if (std::ranges::find(inbound.ports, its) == inbound.ports.end()) inbound.ports.push_back(std::move(its));
       });
     }
-    const auto lets_in = [&](const Policy& policy) {
+    bool let_in = false;
+    for (const Policy& policy : policies_) {
       // Of a Service that is not here nobody knows the pods: a policy may be theirs.
-      return policy.ns == sender.ns && (inbound.selector.empty() || cli::IsAbout(policy.selector, inbound.selector));
-    };
-    if (std::ranges::none_of(policies_, lets_in)) cut.push_back(std::move(inbound));
+      if (policy.ns != sender.ns || (!inbound.selector.empty() && !cli::IsAbout(policy.selector, inbound.selector)))
+        continue;
+      ForEach(policy.rules, [&](const Json& rule) {
+        if (!LetsOthersIn(rule, from_pods)) return;
+        std::erase_if(inbound.ports, [&](const Inbound::Port& port) { return Opens(rule, port); });
+        let_in = inbound.ports.empty();
+      });
+    }
+    if (!let_in) cut.push_back(std::move(inbound));
   }
   std::ranges::stable_sort(cut, {}, &Inbound::object);
   return cut;

@@ -27,7 +27,7 @@ struct Inbound {
     Json port;  // of the pods: a number, or a name
     bool operator==(const Port&) const = default;
   };
-  std::vector<Port> ports;  // empty: all
+  std::vector<Port> ports;  // that are closed; empty: all
   std::string sender;       // "the ingress controller": who is cut off
   bool from_pods = false;   // it runs in the cluster, in another namespace
 };
@@ -53,14 +53,14 @@ class InboundTraffic {
   };
   struct Policy {
     std::string ns;
-    Json selector;
+    Json selector, rules;
   };
   void AddIngress(std::size_t object, const std::string& ns, const std::string& what, const Json& spec);
   void AddWebhook(std::size_t object, const std::string& what, const Json& client_config);
 
   std::vector<Sender> senders_;
   std::map<std::pair<std::string, std::string>, Service> services_;  // by namespace and name
-  std::vector<Policy> policies_;                                     // that let somebody else in
+  std::vector<Policy> policies_;                                     // that are about what comes in
 };
 
 }  // namespace rempart::cli

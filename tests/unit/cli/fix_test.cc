@@ -236,5 +236,62 @@ TEST(FixCommand, Arguments) {
   EXPECT_TRUE(arguments.strict);
 }
 
+TEST_F(FixTest, AnImageOfAnUnknownUserKeepsItsCapabilities) {
+  const std::string image = "other@sha256:" + std::string(64, 'c');
+  EXPECT_THAT(Run(Deployment(image)).output, Not(HasSubstr("drop")));
+  ExpectDone(Run(Deployment(image, "      securityContext: {runAsNonRoot: true}\n")).output);
+}
+
+TEST_F(FixTest, APinnedImageSaysNothingOfItsTag) {
+  const std::string old = "sha256:" + std::string(64, 'd'), current = "sha256:" + std::string(64, 'e');
+  world_.ask = [&](const std::string&, const std::string&, const std::string& reference) -> Result<KnownImage> {
+    return reference == old ? KnownImage{old, "0", true} : KnownImage{current, "101", true};
+  };
+  arguments_.new_lock_file = "new";
+  const std::string both = Deployment("app:1@" + old) + Deployment("app:1");
+  const std::string fixed = Run(both).output;
+  EXPECT_THAT(fixed, HasSubstr("app:1@" + old));
+  EXPECT_THAT(fixed, HasSubstr("app:1@" + current));
+  const std::string lock = written_["new"];
+  EXPECT_THAT(Run(Deployment("nginx:1@" + old)).error, HasSubstr("runs as root")) << "the lock's nginx:1 does not";
+  arguments_.lock_file = dir_.Write("new.yaml", lock);
+  arguments_.offline = true;
+  EXPECT_EQ(Run(both).output, fixed);
+}
+
+TEST_F(FixTest, APolicyOpensOnlyItsPortsToItsPeers) {
+  const auto with = [&](const std::string& name, const std::string& rule) {
+    return Run(
+        "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n"
+        "spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}\n---\n"
+        "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: " +
+        name + "}\nspec: {podSelector: {}, ingress: [" + rule + "]}\n");
+  };
+  for (const char* rule :
+       {"{ports: [{port: 9090}]}", "{ports: [{port: 8080, protocol: UDP}]}", "{from: [{namespaceSelector: {}}]}"}) {
+    const std::string fixed = with("own", rule).output;
+    EXPECT_THAT(fixed, HasSubstr("web-inbound")) << rule;
+    ExpectDone(fixed);
+  }
+  for (const char* rule : {"{}", "{ports: [{port: 8080}]}", "{ports: [{port: 8000, endPort: 9000}]}"})
+    EXPECT_THAT(with("own", rule).output, Not(HasSubstr("web-inbound"))) << rule;
+  EXPECT_THAT(with("web-inbound", "{ports: [{port: 9090}]}").error, HasSubstr("add to its spec.ingress"));
+}
+
+TEST_F(FixTest, FilesOfSeveralFormsBecomeOneStream) {
+  dir_.Write("m/a.json", R"({"apiVersion":"v1","kind":"Service","metadata":{"name":"web"},)"
+                         R"("spec":{"type":"LoadBalancer","selector":{"app":"web"},"ports":[{"port":80}]}})");
+  std::string wide = "\xFF\xFE";
+  for (const char c : std::string("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: b}\n")) wide += {c, '\0'};
+  dir_.Write("m/b.yaml", wide);
+  arguments_.paths = {dir_ / "m"};
+  const std::string fixed = Run("").output;
+  EXPECT_THAT(fixed, ::testing::StartsWith("---\n{"));
+  EXPECT_THAT(fixed, HasSubstr("---\napiVersion: networking.k8s.io/v1\n"));
+  EXPECT_THAT(fixed, HasSubstr("---\napiVersion: v1\nkind: ConfigMap\n"));
+  arguments_.paths = {"-"};
+  ExpectDone(fixed);
+}
+
 }  // namespace
 }  // namespace rempart::cli::fix_test

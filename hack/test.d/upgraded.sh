@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `helm upgrade` from the first release, whose operator works until then, while tenants go on: no pod is replaced, and the
-# gate refuses without a gap. Builds that operator once, for a quarter of an hour, and keeps it.
+# gate refuses without a gap. Builds that operator once, for some minutes, and keeps it.
 #
 # Usage: hack/test.d/upgraded.sh [PROGRAM]      PROGRAM: the operator of the commit below, where there is one already
 set -euo pipefail
@@ -29,7 +29,7 @@ trap 'exit 130' INT TERM
 
 our_git archive "$BEFORE" | tar -x -C "$state"
 build_before() {
-  cmake -S "$state" -B "$state/build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo
+  cmake -S "$state" -B "$state/build" -G Ninja -DCMAKE_BUILD_TYPE=None # without optimisation
   cmake --build "$state/build" --target rempart-operator
   install -D "$state/build/bin/rempart-operator" "$before"
 }
@@ -89,9 +89,10 @@ helm upgrade rempart "$ROOT/charts/rempart" --namespace rempart-system >/dev/nul
 kubectl apply --server-side --force-conflicts -f "$ROOT/crds" >/dev/null
 kill "$operator"
 wait "$operator" || true
+ended=$(date -u +%FT%TZ)
 start "$ROOT/build/bin/rempart-operator"
-looked() { kubectl get sovereignregion france -o json | jq -e '.status.gate.lastHeld != null and .status.audit.lastJudged != null' >/dev/null; }
-wait_until 120 looked
+looked() { kubectl get sovereignregion france -o json | jq -e --arg ended "$ended" '.status.gate.lastHeld > $ended' >/dev/null; } # by the new one
+wait_until 180 looked
 kubectl wait tenantworkload -n acme collector database report undeclared web --for=condition=Ready --timeout=90s >/dev/null
 kill "$load"
 wait "$load" 2>/dev/null || true

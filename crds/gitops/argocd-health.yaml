@@ -14,6 +14,9 @@ data:
     if ready == nil or (seen and obj.metadata.generation ~= nil and seen < obj.metadata.generation) then
       return {status = "Progressing", message = "the operator has not looked at it yet"}
     end
+    if ready.reason == "Superseded" then -- a newer release took its place: nothing is to be mended
+      return {status = "Healthy", message = ready.message}
+    end
     if stalled ~= nil and stalled.status == "True" then
       return {status = "Degraded", message = stalled.message}
     end

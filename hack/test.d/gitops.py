@@ -69,6 +69,7 @@ HEALTH = [  # what it is, its conditions, what Argo CD shows
     ("ready", [condition("Ready", "True", "Ready"), condition("Stalled", "False")], "Healthy"),
     ("ready before its last change", [condition("Ready", "True", "Ready", seen=0)], "Progressing"),
     ("stalled", [condition("Ready", "False", "NameTaken"), condition("Stalled", "True", "NameTaken")], "Degraded"),
+    ("superseded", [condition("Ready", "False", "Superseded"), condition("Stalled", "True", "Superseded")], "Healthy"),
     ("suspended", [condition("Ready", "False", "Suspended"), condition("Stalled", "False")], "Suspended"),
 ]
 
@@ -116,13 +117,16 @@ def main():
     same("replicas", web["spec"]["replicas"], 4)
     same("images", {c["image"] for c in pod["containers"] + pod["initContainers"]}, {"registry.example/app:2"})
 
+    built = subprocess.run(["kubectl", "kustomize", folder.parent], check=True, capture_output=True, text=True).stdout
+    same("definitions by kustomize", built.count("\nkind: CustomResourceDefinition\n"), len(list(folder.parent.glob("*.yaml"))))
+
     scripts = patched(folder)
     same("kinds with a health check", len(scripts), 5)
     for kind, script in scripts.items():
         for what, conditions, wanted in HEALTH:
             same(f"{kind.rpartition('_')[2]} that is {what}", health(script, conditions), wanted)
     print("\n".join(problems))
-    print(f"gitops: {len(scripts) * len(HEALTH) + 8} answers, {len(problems)} problems")
+    print(f"gitops: {len(scripts) * len(HEALTH) + 9} answers, {len(problems)} problems")
     sys.exit(1 if problems else 0)
 
 

@@ -50,6 +50,7 @@ dpkg-deb --contents "$state"/here/kubectl-rempart_*.deb | grep -E '/(man1/kubect
 
 "$ROOT/hack/cluster" up "$name"
 eval "$("$ROOT/hack/cluster" env "$name")"
+kubectl apply --server-side -k "file://$state/clone//crds" >/dev/null
 helm install rempart "$state"/here/rempart-*.tgz --namespace rempart-system --create-namespace >/dev/null
 helm upgrade rempart "$state/clone/charts/rempart" --namespace rempart-system >/dev/null
 kubectl apply --server-side -f "$bare/usr/share/rempart/crds" >/dev/null # as the packages have them

@@ -99,22 +99,28 @@ bool IsDefault(kube::View selector, std::string_view name) {
 
 bool IsOurKey(std::string_view key) { return key.starts_with(kOurPrefix) || key == kManagedByLabel; }
 
+// The fields that our apply owns.
+kube::View AppliedByUs(kube::View metadata) {
+  kube::View fields;
+  metadata["managedFields"].ForEachElement([&](kube::View entry) {
+    if (entry["manager"].Str() == kube::kFieldManager && entry["operation"].Str() == "Apply" &&
+        entry["subresource"].Str().empty())
+      fields = entry["fieldsV1"];
+  });
+  return fields;
+}
+
 // Labels and annotations that the workload declares for its child: those of our apply, less our own. Who changes one
 // takes it from us, so it is missing then.
-std::string Declared(kube::View metadata) {
+std::string Declared(kube::View metadata, kube::View applied) {
   std::string text;
-  metadata["managedFields"].ForEachElement([&](kube::View entry) {
-    if (entry["manager"].Str() != kube::kFieldManager || entry["operation"].Str() != "Apply" ||
-        !entry["subresource"].Str().empty())
-      return;
-    for (const auto& [field, member] : {std::pair{"f:labels", "labels"}, {"f:annotations", "annotations"}}) {
-      entry["fieldsV1"]["f:metadata"][field].ForEachMember([&](std::string_view owned, kube::View) {
-        if (!owned.starts_with("f:") || IsOurKey(owned.substr(2))) return;
-        const std::string_view key = owned.substr(2);
-        text.append(member).append(" ").append(key).append("=").append(metadata[member][key].Minified()).append("\n");
-      });
-    }
-  });
+  for (const auto& [field, member] : {std::pair{"f:labels", "labels"}, {"f:annotations", "annotations"}}) {
+    applied["f:metadata"][field].ForEachMember([&](std::string_view owned, kube::View) {
+      if (!owned.starts_with("f:") || IsOurKey(owned.substr(2))) return;
+      const std::string_view key = owned.substr(2);
+      text.append(member).append(" ").append(key).append("=").append(metadata[member][key].Minified()).append("\n");
+    });
+  }
   return text;
 }
 
@@ -143,12 +149,14 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
 
   child.labelled = labels[kWorkloadLabel].Str() == child.meta.key.name && labels[kManagedByLabel].Str() == "rempart";
   child.digest = DigestOfGoverned(object);
-  if (const std::string declared = Declared(metadata); !declared.empty())
+  const kube::View applied = AppliedByUs(metadata);
+  if (const std::string declared = Declared(metadata, applied); !declared.empty())
     child.digest = DigestOf(child.digest + "\n" + declared);
   const bool selects =
       kind == ChildKind::kDeployment || kind == ChildKind::kStatefulSet || kind == ChildKind::kDaemonSet;
   if (selects && !IsDefault(spec["selector"], child.meta.key.name)) child.selector = spec["selector"].Minified();
   child.wanted = spec["replicas"] ? Count(spec["replicas"]) : 1;
+  child.wanted_by_us = applied["f:spec"]["f:replicas"].exists();
   child.paused = kind == ChildKind::kDeployment && spec["paused"].Bool();
   child.release = KnownText(metadata["annotations"][kReleaseAnnotation]);
   child.suspended = (kind == ChildKind::kJob || kind == ChildKind::kCronJob) && spec["suspend"].Bool();

@@ -124,7 +124,8 @@ struct Child {
   // What selects its pods, compact JSON, where that is not our label alone. It can never be changed. "" for Jobs, which
   // make their own, and for CronJobs.
   std::string selector;
-  std::int32_t wanted = 1;  // Deployment, StatefulSet: spec.replicas, whoever set it
+  std::int32_t wanted = 1;    // Deployment, StatefulSet: spec.replicas, whoever set it
+  bool wanted_by_us = false;  // our apply owns that field: one without it would set it back to 1
   std::int64_t observed_generation = 0;
   // As the kind's status has them. DaemonSet: replicas are those desired. Job: replicas are its active pods, nothing is
   // updated or available. CronJob: replicas are its active Jobs, the rest is 0.

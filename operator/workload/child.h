@@ -31,6 +31,10 @@ Result<std::string> RenderChild(const api::TenantWorkload& workload, PodTemplate
                                 const api::SovereignRegion& region, const ChildTerms& terms = {});
 // What RenderChild gave, to be applied only where there is no such object yet (kube::kOnlyCreate).
 std::string OnlyCreate(std::string_view rendered);
+// What RenderChild gave for a workload that leaves replicas out, with so many.
+std::string WithReplicas(std::string rendered, std::int32_t replicas);
+// The number in the name of a StatefulSet's first pod.
+std::int64_t FirstOrdinal(const api::TenantWorkload& workload);
 
 // What selects the workload's pods, as text for the scale subresource: the tenant's own selector where the child spec
 // gives one, else `kept`, that of a child that was taken over, else "rempart.dev/workload=<name>". Where theirs cannot

@@ -57,10 +57,11 @@ std::string SilentNode(const WorkloadObservation& observed) {
       observed.language(),
       "{0} should have ended, but its node {1} does not answer, and it may still run there: once that machine is "
       "off for certain, say so (kubectl taint nodes {1} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute "
-      "--overwrite), and the pod is removed and replaced",
+      "--overwrite), and the pod is removed and replaced; take the taint off before the node returns",
       "{0} devrait avoir pris fin, mais son nœud {1} ne répond pas, et il y tourne peut-être encore : une fois la "
       "machine éteinte à coup sûr, dites-le (kubectl taint nodes {1} "
-      "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute --overwrite), et le pod sera retiré et remplacé",
+      "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute --overwrite), et le pod sera retiré et remplacé ; ôtez "
+      "la marque avant le retour du nœud",
       pod.meta.key.name, pod.node);
 }
 

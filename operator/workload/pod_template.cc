@@ -34,11 +34,13 @@ bool IsNonEmptyList(const Json* json) { return json && json->is_array() && !json
 
 // One zone: in the nodeSelector, which Kubernetes ANDs with every affinity term. Several cannot be said there, so each
 // term of the required affinity, which are ORed, gets them.
-void AddZones(Json& spec, const std::vector<std::string>& wanted) {
+// `or_unlabelled`: a node without the label matches too. A DaemonSet ends its pod at once on a node that does not
+// match, also where the label is gone for seconds. The operator taints such a node, which keeps new pods away.
+void AddZones(Json& spec, const std::vector<std::string>& wanted, bool or_unlabelled) {
   const std::set<std::string> zones(wanted.begin(),
                                     wanted.end());  // sorted: the order that they are listed in changes nothing
   if (zones.empty()) return;
-  if (zones.size() == 1) {
+  if (zones.size() == 1 && !or_unlabelled) {
     ObjectAt(spec, "nodeSelector")[std::string(api::kTopologyZone)] = *zones.begin();
     return;
   }
@@ -46,14 +48,22 @@ void AddZones(Json& spec, const std::vector<std::string>& wanted) {
   Json& required =
       ObjectAt(ObjectAt(ObjectAt(spec, "affinity"), "nodeAffinity"), "requiredDuringSchedulingIgnoredDuringExecution");
   Json& terms = required["nodeSelectorTerms"];
-  if (terms.is_null()) terms = Json::array({Json{{"matchExpressions", Json::array({in_zones})}}});
+  std::vector<Json> choices(1, in_zones);
+  if (or_unlabelled) choices.push_back({{"key", api::kTopologyZone}, {"operator", "DoesNotExist"}});
+  if (terms.is_null())
+    for (const Json& choice : choices) terms.push_back(Json{{"matchExpressions", Json::array({choice})}});
   if (!terms.is_array()) return;  // refused by CheckPlacement, and by the API server
-  for (auto& term : terms) {
+  for (Json& term : std::exchange(terms, Json::array())) {
+    const Json* own = Member(term, "matchExpressions");
     // A term without requirements matches nothing; with one of ours it would match.
-    if (!IsNonEmptyList(Member(term, "matchExpressions")) && !IsNonEmptyList(Member(term, "matchFields"))) continue;
-    Json& expressions = term["matchExpressions"];
-    if (!expressions.is_array()) expressions = Json::array();
-    if (std::ranges::find(expressions, in_zones) == expressions.end()) expressions.push_back(in_zones);
+    const bool stays = IsNonEmptyList(own) ? std::ranges::find_first_of(*own, choices) != own->end()
+                                           : !IsNonEmptyList(Member(term, "matchFields"));
+    if (stays) {
+      terms.push_back(std::move(term));
+      continue;
+    }
+    if (!IsNonEmptyList(own)) term["matchExpressions"] = Json::array();
+    for (const Json& choice : choices) terms.emplace_back(term)["matchExpressions"].push_back(choice);
   }
 }
 
@@ -169,7 +179,8 @@ Json RenderTemplate(const api::TenantWorkload& workload, Json pod_template, cons
   spec.erase("nodeName");
   // Kubernetes ANDs the nodeSelector with every affinity term; a term of our own would be ORed with the tenant's.
   ObjectAt(spec, "nodeSelector")[std::string(api::kNodeRegionLabel)] = region.meta.key.name;
-  AddZones(spec, workload.placement.zones);
+  AddZones(spec, workload.placement.zones,
+           workload.kind == api::ChildKind::kDaemonSet && style == SpreadStyle::kOfEachLot);
   AddSpread(spec, workload, style);
   return rendered;
 }

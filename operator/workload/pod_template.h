@@ -25,8 +25,8 @@ struct PodTemplate {
 // kInvalid where the text is no JSON. A template, or a spec in it, that is no object is kept as it is, to be refused.
 Result<PodTemplate> ReadPodTemplate(std::string_view text);
 
-// How our topology spread constraints are written. What was made in an earlier way keeps it until its workload changes,
-// so that an upgrade of the operator replaces no pod; the template of a Job can never change.
+// How our zones and spread constraints are written. What was made in an earlier way keeps it until its workload
+// changes, so that an upgrade of the operator replaces no pod; the template of a Job can never change.
 enum class SpreadStyle : std::uint8_t {
   kOfEachLot,  // pods that are replaced do not count, nor do nodes whose taints keep pods away
   kOfAllPods,  // earlier: those count

@@ -36,15 +36,11 @@ Json SelectorOf(const Json* spec) {
 }
 
 // "data-web-0 data-web-1": the claims of a template, see StatefulSet's naming of them.
-std::string ClaimsOf(const api::TenantWorkload& workload, std::string_view claim_template) {
+std::string ClaimsOf(const api::TenantWorkload& workload, std::string_view claim_template, std::int32_t replicas) {
   constexpr std::size_t kMostBytes = 1'000;
-  constexpr std::int64_t kLastOrdinal = 1'000'000'000;
-  std::int64_t first = 0;
-  if (const auto spec = ParseJson(workload.child_json))
-    if (const Json* start = Member(Member(*spec, "ordinals"), "start"); start && start->is_number_integer())
-      first = std::clamp<std::int64_t>(start->get<std::int64_t>(), 0, kLastOrdinal);
+  const std::int64_t first = FirstOrdinal(workload);
   std::string names;
-  for (std::int32_t i = 0; i < workload.replicas && names.size() < kMostBytes; ++i)
+  for (std::int32_t i = 0; i < replicas && names.size() < kMostBytes; ++i)
     names += fmt::format("{}{}-{}-{}", names.empty() ? "" : " ", claim_template, workload.meta.key.name, first + i);
   return names;
 }
@@ -68,7 +64,10 @@ std::string StatefulSetAnew(const api::TenantWorkload& workload, const Remake& r
               "Supprimez-le sans ses pods ni ses volumes (kubectl delete statefulset {} -n {} --cascade=orphan) ; il "
               "sera refait d'après la charge, et les reprendra",
               name, ns);
-  if (remake.pods_too)
+  if (remake.pods_too && !remake.rolls)
+    text += Say(language, ". Its updateStrategy leaves its pods as they were: delete them one after the other",
+                ". Son updateStrategy laisse ses pods tels quels : supprimez-les l'un après l'autre");
+  if (remake.pods_too && remake.rolls)
     text += Say(language,
                 ". Its pods are still as they were: have them replaced one after the other (kubectl wait "
                 "statefulset/{0} -n {1} --for=create --timeout=60s && kubectl rollout restart statefulset/{0} -n {1})",
@@ -76,7 +75,7 @@ std::string StatefulSetAnew(const api::TenantWorkload& workload, const Remake& r
                 "-n {1} --for=create --timeout=60s && kubectl rollout restart statefulset/{0} -n {1})",
                 name, ns);
   for (const auto& [claim_template, size] : remake.sizes) {
-    const std::string claims = ClaimsOf(workload, claim_template);
+    const std::string claims = ClaimsOf(workload, claim_template, remake.replicas.value_or(workload.replicas));
     if (claims.empty()) continue;
     text +=
         Say(language, ". Volume claims that are there keep their size: enlarge them ({})",
@@ -113,6 +112,11 @@ Remake CompareStatefulSets(const Json& present, const Json& wanted) {
       .claims_go = TextAt(Member(old_spec, "persistentVolumeClaimRetentionPolicy"), "whenDeleted") == "Delete",
       .pods_too = TextAt(old_spec, "serviceName") != TextAt(new_spec, "serviceName"),
       .selector = SelectorOf(old_spec) != SelectorOf(new_spec)};
+  if (const Json* replicas = Member(old_spec, "replicas"); replicas && replicas->is_number_integer())
+    remake.replicas = replicas->get<std::int32_t>();
+  const Json* strategy = Member(new_spec, "updateStrategy");
+  const Json* partition = Member(Member(strategy, "rollingUpdate"), "partition");
+  remake.rolls = TextAt(strategy, "type") != "OnDelete" && (!partition || *partition == 0);
   for (const auto& [name, size] : SizesOf(new_spec)) {
     const auto old = before.find(name);
     if (old == before.end()) {

@@ -1,7 +1,9 @@
 // How a person has a child made anew where a change cannot be made in place, and keeps the data. Pure.
 #pragma once
 
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,6 +24,8 @@ struct Remake {
   bool selector = false;  // another one is asked for
   // Claim templates that ask for another size than before: size by name. A claim that exists keeps its own.
   std::map<std::string, std::string> sizes{};
+  std::optional<std::int32_t> replicas{};  // that it has now, whoever scaled it
+  bool rolls = true;                       // a restart replaces all its pods
 };
 // `present`: as the server has it; `wanted`: as it is applied.
 Remake CompareStatefulSets(const Json& present, const Json& wanted);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
 #include <utility>
 
 #include "operator/api/names.h"
@@ -203,6 +204,29 @@ void KeepEarlierTemplate(const WorkloadObservation& observed, ChildTerms terms, 
   }
 }
 
+// Where the workload leaves replicas to others: the count to apply all the same, because the server would fall back to
+// 1 and end pods. A StatefulSet that is made anew goes on with the pods that the one before has left.
+std::int32_t ReplicasToKeep(const WorkloadObservation& observed) {
+  const api::TenantWorkload& workload = *observed.workload;
+  if (!workload.replicas_left_out) return 1;
+  if (observed.child) return observed.child->wanted_by_us ? observed.child->wanted : 1;
+  if (workload.kind != api::ChildKind::kStatefulSet) return 1;
+  const std::string stem = workload.meta.key.name + "-";
+  const std::int64_t first = FirstOrdinal(workload);
+  std::int64_t count = 1;
+  for (const PodPlace& place : observed.pods) {
+    const std::string& name = place.pod->meta.key.name;
+    if (place.pod->meta.deleting || !name.starts_with(stem)) continue;
+    std::int32_t ordinal = 0;
+    const auto [end, error] = std::from_chars(name.data() + stem.size(), name.data() + name.size(), ordinal);
+    if (error != std::errc() || end != name.data() + name.size()) continue;
+    // The random end of another kind's pod may be digits too; those are five.
+    constexpr std::int64_t kMostPods = 10'000;
+    if (ordinal - first < kMostPods) count = std::max(count, ordinal - first + 1);
+  }
+  return static_cast<std::int32_t>(count);
+}
+
 bool InStep(const WorkloadObservation& observed, const Applied& applied, const std::string& known_digest) {
   const api::Child* child = observed.child.get();
   if (known_digest.empty() || !child || child->meta.deleting || !observed.other_children.empty() || !observed.region)
@@ -250,6 +274,8 @@ ChildPlan PlanWish(const WorkloadObservation& observed, const Applied& applied, 
   plan.desired = std::move(*desired);
   plan.desired_digest = DigestOf(plan.desired);
   KeepEarlierTemplate(observed, terms, applied, plan);
+  if (const std::int32_t kept = ReplicasToKeep(observed); kept != 1)
+    plan.desired = WithReplicas(std::move(plan.desired), kept);
 
   plan.ended = HowItEnded(observed, plan);
   if (plan.ended != Ended::kNo) return plan;

@@ -79,7 +79,7 @@ struct ChildPlan {
     kAdopt,    // apply with force: it carries the adopt annotation
   } action = Do::kNothing;
   std::string desired;           // the object to apply, see RenderChild
-  std::string desired_digest;    // DigestOf(desired)
+  std::string desired_digest;    // DigestOf(desired), without replicas that the workload does not declare
   bool drifted = false;          // kUpdate because the child was changed by hand, not because the workload changed
   std::vector<ChildPtr> remove;  // to be deleted (foreground, with uid precondition)
   // Children of ours that do not hold their pods to the region they were made for, because somebody changed them. They

@@ -302,7 +302,9 @@ ApplyOutcome WorkloadReconciler::ApplyChild(const WorkloadObservation& observed,
   }
   if (reply && !creating) {
     const auto left = [&](std::span<const std::string> path) {
-      return plan.action == ChildPlan::Do::kAdopt ? StaysAtAdoption(path) : IsLeftToOthers(workload.kind, path);
+      // What a backup brings back has what others had set on it.
+      const bool stranger = plan.action == ChildPlan::Do::kAdopt && !observed.child->labelled;
+      return stranger ? StaysAtAdoption(path) : IsLeftToOthers(workload.kind, path);
     };
     reply = TakeBack(api_, resource, workload.meta.key, body, left, std::move(*reply), context.stop());
   }

@@ -238,5 +238,46 @@ TEST_F(OtherHandsTest, AWorkloadIsReadyAfterAtMostThreeStatuses) {
   }
 }
 
+TEST_F(OtherHandsTest, AStatefulSetThatOthersScaledKeepsItsPodsWhenItIsMadeAnew) {
+  Json workload = WorkloadOf("db", "statefulSet", {{"serviceName", "db"}});
+  workload["spec"].erase("replicas");
+  ASSERT_TRUE(cluster().Apply(workload));
+  const Json before = AwaitWorkload("db", "Ready", "True");
+  ASSERT_TRUE(before.is_object());
+  Run("kubectl scale statefulset/db --replicas=3");
+  ASSERT_TRUE(cluster().Await(api::kWorkloads, {ns_, "db"}, [](const Json& w) { return w["status"]["ready"] == 3; }));
+  const auto last = cluster().Get(api::kPods, {ns_, "db-2"});
+  Run("kubectl delete statefulset db --cascade=orphan");
+  ASSERT_TRUE(cluster().Await(api::kStatefulSets, {ns_, "db"}, [&](const Json& set) {
+    return set.is_object() && set["metadata"]["uid"] != before["status"]["child"]["uid"];
+  }));
+  workload["spec"]["statefulSet"]["minReadySeconds"] = 1;  // nor does the next apply lose the count
+  ASSERT_TRUE(cluster().Apply(workload));
+  Json set =
+      AwaitSeen(api::kStatefulSets, "db", [](const Json& one) { return one["spec"].contains("minReadySeconds"); });
+  EXPECT_EQ(set["spec"]["replicas"], 3);
+  const auto still = cluster().Get(api::kPods, {ns_, "db-2"});
+  ASSERT_TRUE(last && still);
+  EXPECT_EQ((*still)["metadata"]["uid"], (*last)["metadata"]["uid"]);
+}
+
+TEST_F(OtherHandsTest, AChildThatIsTakenBackStaysSuspended) {
+  const Json workload = WorkloadOf("nightly", "cronJob", {{"schedule", "0 0 1 1 *"}});
+  Create(workload);
+  ASSERT_TRUE(AwaitWorkload("nightly", "Ready", "True").is_object());
+  ASSERT_TRUE(cluster().MergePatch(api::kCronJobs, {ns_, "nightly"}, {{"spec", {{"suspend", true}}}}));
+  // As a backup has it: without an owner, and with fields that nobody has applied.
+  Json child = cluster().Get(api::kCronJobs, {ns_, "nightly"}).value();
+  for (const char* member : {"ownerReferences", "managedFields", "resourceVersion", "uid"})
+    child["metadata"].erase(member);
+  Run("kubectl delete tenantworkload nightly");
+  Run("kubectl delete cronjob nightly --ignore-not-found");
+  Create(child);
+  Create(workload);
+  ASSERT_TRUE(cluster().Await(api::kWorkloads, {ns_, "nightly"},
+                              [](const Json& w) { return w.contains(Json::json_pointer("/status/child/applied")); }));
+  EXPECT_EQ(cluster().Get(api::kCronJobs, {ns_, "nightly"}).value()["spec"]["suspend"], true);
+}
+
 }  // namespace
 }  // namespace rempart::test::other_hands_test

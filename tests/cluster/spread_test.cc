@@ -128,5 +128,25 @@ TEST_F(SpreadTest, AZoneThatTakesNoPodsKeepsNoneWaiting) {
   EXPECT_THAT(PodsByNode(), UnorderedElementsAre(Pair(NodeName("a"), 2), Pair(NodeName("b"), 2)));
 }
 
+TEST_F(SpreadTest, ADaemonSetOfOneZoneKeepsItsPodWhileTheZonesLabelIsGone) {
+  MakeNodes({"a", "b"});
+  MakeRegionOf({"a", "b"}, {{"onLoss", {{"gracePeriod", "1m"}, {"deadline", "5m"}}}});
+  ASSERT_TRUE(AwaitNodes({"a", "b"}));
+  Json workload = WorkloadOf(1, {{"zones", Json::array({Zone("a")})}});
+  workload["spec"]["daemonSet"] = Json::object();
+  Create(workload);
+  ASSERT_TRUE(AwaitWorkload("web", "Ready", "True").is_object());
+  ASSERT_THAT(PodsByNode(), UnorderedElementsAre(Pair(NodeName("a"), 1)));
+  const Json pod = cluster().List(api::kPods, ns_, "rempart.dev/workload=web").value().at(0);
+  ASSERT_TRUE(cluster().MergePatch(api::kNodes, {"", NodeName("a")},
+                                   {{"metadata", {{"labels", {{api::kTopologyZone, nullptr}}}}}}));
+  // Its controller has seen the node as it is now.
+  ASSERT_TRUE(cluster().Await(api::kDaemonSets, {ns_, "web"},
+                              [](const Json& set) { return set["status"]["desiredNumberScheduled"] == 0; }));
+  const auto still = cluster().Get(api::kPods, {ns_, pod["metadata"]["name"].get<std::string>()});
+  ASSERT_TRUE(still);
+  EXPECT_FALSE((*still)["metadata"].contains("deletionTimestamp"));
+}
+
 }  // namespace
 }  // namespace rempart::test::spread_test

@@ -117,6 +117,7 @@ Result<Pod> DecodeAnyPod(kube::View object) {
   if (!meta) return Fail(std::move(meta).error().While("decode Pod"));
   pod.meta = std::move(*meta);
   pod.ready_since = pod.unready_since = pod.meta.created;
+  pod.mirror = object["metadata"]["annotations"]["kubernetes.io/config.mirror"].exists();
   pod.node = KnownText(spec["nodeName"]);
   if (const auto ends_by = ParseTime(object["metadata"]["deletionTimestamp"].Str())) pod.ends_by = *ends_by;
   const kube::View grace =

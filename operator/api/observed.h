@@ -73,6 +73,7 @@ struct Pod {
   // Has no selector, and its labels say whose it is; whether that counts, see HeldTo.
   bool only_labelled() const { return region.empty() && !region_label.empty(); }
   bool ready = false;
+  bool mirror = false;     // of a static pod: its kubelet made it
   WallTime ready_since{};  // with `ready`: since when; of another pod its creation
   // How long it may take to end, seconds: metadata.deletionGracePeriodSeconds while it is being deleted, until then
   // spec.terminationGracePeriodSeconds (Kubernetes' default: 30).

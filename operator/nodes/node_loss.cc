@@ -13,8 +13,10 @@ bool IsNeedless(const Round& round, std::string_view region, WallTime lost) {
 
 // A pod that selects the region runs there: a kubelet lets none in whose selector its node does not match, so that the
 // node was the region's when the pod was started. Only a kubelet says that a pod runs, so that nobody else can make a
-// node look lost.
+// node look lost. A lost node needs no confirmation, so one that awaits it must show more than its kubelet's word: a
+// pod that somebody else made, before the node registered.
 bool ShowsWhoseItWas(const Round& round, const api::Pod& pod, std::string_view region) {
+  if (round.node.unconfirmed() && (pod.mirror || pod.meta.created >= round.node.meta.created)) return false;
   return pod.region == region && pod.phase == api::Pod::Phase::kRunning && round.IsLive(pod);
 }
 

@@ -277,12 +277,11 @@ std::optional<Policy> NodeMutationOf(const api::SovereignRegion& region) {
 std::optional<Policy> RegistrationMutationOf(const api::SovereignRegion& region) {
   if (region.rules.access.node_identity.empty()) return std::nullopt;
   const std::string key = CelText(api::kUnconfirmedTaint), is_listed = CelIsOneOf(region.rules.access.node_identity);
-  std::string says_where, is_moved;  // of the node that comes; between the node as it was and as it is to be
+  std::string is_moved;  // between the node as it was and as it is to be
   for (const std::string_view place :
        {api::kTopologyRegion, api::kTopologyZone, api::kLegacyTopologyRegion, api::kLegacyTopologyZone}) {
     const std::string label = CelText(place);
-    says_where += fmt::format("{}{} in object.metadata.labels", says_where.empty() ? "" : " || ", label);
-    is_moved += fmt::format("object.metadata.labels[?{0}] != oldObject.metadata.labels[?{0}] || ", label);
+    is_moved += fmt::format("object.metadata.?labels[?{0}] != oldObject.metadata.?labels[?{0}] || ", label);
   }
   // The cloud's controller has looked at a node once it takes this taint off, also where it found all labels right.
   is_moved += "object.spec.?providerID != oldObject.spec.?providerID || ";
@@ -294,19 +293,19 @@ std::optional<Policy> RegistrationMutationOf(const api::SovereignRegion& region)
   };
   is_moved += fmt::format("({} && !{})", awaits_cloud("oldObject"), awaits_cloud("object"));
   const std::string taint = fmt::format("{{\"key\": {}, \"value\": \"true\", \"effect\": \"PreferNoSchedule\"}}", key);
+  // Also a node that does not say yet where it is: its kubelet may say so later.
   const std::string expression = fmt::format(
-      "!has(object.metadata.labels) ? [] : "
       "request.operation == \"CREATE\" ? "
-      "(!has(request.userInfo.groups) || !(\"system:nodes\" in request.userInfo.groups) || {2} || !({3}) ? [] : "
+      "(!has(request.userInfo.groups) || !(\"system:nodes\" in request.userInfo.groups) || {2} ? [] : "
       "!has(object.spec.taints) || object.spec.taints.size() == 0 ? "
       "[JSONPatch{{op: \"add\", path: \"/spec/taints\", value: [{1}]}}] : "
       "object.spec.taints.exists(taint, taint.key == {0}) ? [] : "
       "[JSONPatch{{op: \"add\", path: \"/spec/taints/-\", value: {1}}}]) : "
       "has(object.spec.taints) && object.spec.taints.exists(taint, taint.key == {0}) && "
-      "has(oldObject.metadata.labels) && {2} && ({4}) ? "
+      "{2} && ({3}) ? "
       "[JSONPatch{{op: \"replace\", path: \"/spec/taints\", value: "
       "object.spec.taints.filter(taint, taint.key != {0})}}] : []",
-      key, taint, is_listed, says_where, is_moved);
+      key, taint, is_listed, is_moved);
   return Mutation(region, api::GateObjectName(region.meta.key.name, "registration"), "nodes", {"CREATE", "UPDATE"},
                   expression, Json::object());
 }

@@ -50,8 +50,8 @@ std::optional<Policy> MutationOf(const api::SovereignRegion& region, const Polic
 // selector also for those outside, where the pod then waits for ever, and counts as one that an update has to wait for.
 std::optional<Policy> DaemonSetMutationOf(const api::SovereignRegion& region, const PolicyContext& context);
 // What tells that a node's place is known from its own kubelet alone (api::kUnconfirmedTaint), where the region
-// lists who says where nodes are: it marks a node that registers with such labels, and takes the mark off when one of
-// those listed changes them, or the provider id, or ends the wait for the cloud's controller. A kubelet cannot
+// lists who says where nodes are: it marks a node that registers itself, and takes the mark off when one of
+// those listed changes its place, or the provider id, or ends the wait for the cloud's controller. A kubelet cannot
 // take the mark off (NodeRestriction). In every mode, as nodes qualify in every mode.
 std::optional<Policy> RegistrationMutationOf(const api::SovereignRegion& region);
 // What gives a node that joins the taint of those outside, in a region that taints them: until the operator has looked

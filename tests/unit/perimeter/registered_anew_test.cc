@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "operator/api/node_marks.h"
 #include "operator/nodes/node_plan.h"
 #include "tests/unit/perimeter/builders.h"
 
@@ -147,6 +148,23 @@ TEST(RegisteredAnew, ARegionThatCannotBeReadLosesNothing) {
   EXPECT_TRUE((Look{MadeAnew(WithoutPlace()), Ptrs(Pod("p", "n")), Loss{"france", WallTime::max()}, Ptrs(region)})
                   .Plan()
                   .patch.is_null());
+}
+
+TEST(RegisteredAnew, AKubeletCannotConfirmItsNodeByAPod) {
+  auto region = Region();
+  region.rules.access.node_identity = {"user:cloud"};
+  const auto comes_in = [&](const api::Pod& pod) {
+    Look look{MadeAnew(Node("n", "fr-par", "fr-par-1")), Ptrs(pod), {}, Ptrs(region)};
+    look.node.taints = {{std::string(api::kUnconfirmedTaint), "true", "PreferNoSchedule", ""}};
+    for (int round = 0; round < 2; ++round) look.node = Patched(look.node, look.Plan().patch);
+    return look.node.region_label == "france";
+  };
+  api::Pod mirror = Pod("p", "n"), young = Pod("p", "n");
+  mirror.mirror = true;
+  young.meta.created = kNow;
+  EXPECT_TRUE(comes_in(Pod("p", "n"))) << "it ran there before";
+  EXPECT_FALSE(comes_in(mirror));
+  EXPECT_FALSE(comes_in(young));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -39,6 +40,7 @@ func namespaced(collection, namespace, name string) string {
 type API struct {
 	base   string
 	client *http.Client
+	accept string // "" for JSON
 }
 
 // NewAPI reads the kubeconfig with kubectl. It keeps at most `connections` connections, and keeps them alive.
@@ -90,7 +92,7 @@ func (a *API) open(ctx context.Context, method, path, contentType string, body [
 			return nil, err
 		}
 		request.Header.Set("Content-Type", contentType)
-		request.Header.Set("Accept", "application/json")
+		request.Header.Set("Accept", cmp.Or(a.accept, "application/json"))
 		response, err := a.client.Do(request)
 		if err != nil || response.StatusCode < 300 {
 			return response, err

@@ -67,7 +67,7 @@ func child(i int, uid string) object {
 	spec := podSpec()
 	spec["nodeSelector"] = object{"rempart.node-restriction.kubernetes.io/region": regionName}
 	spec["topologySpreadConstraints"] = []object{{"maxSkew": 1, "minDomains": 2, "topologyKey": "topology.kubernetes.io/zone",
-		"whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector}}
+		"whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector, "nodeTaintsPolicy": "Honor", "matchLabelKeys": []string{"pod-template-hash"}}}
 	return object{"apiVersion": "apps/v1", "kind": "Deployment",
 		"metadata": object{"name": nameOf(i), "namespace": namespaceOf(i), "labels": labels,
 			"ownerReferences": []object{{"apiVersion": "rempart.dev/v1alpha1", "kind": "TenantWorkload", "name": nameOf(i), "uid": uid,

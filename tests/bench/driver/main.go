@@ -38,11 +38,12 @@ type Bench struct {
 
 // Result is what is written to the JSON file.
 type Result struct {
-	When     time.Time         `json:"when"`
-	Machine  map[string]string `json:"machine"`
-	EmptyRSS map[string]int    `json:"emptyRssKiB"`
-	Runs     []*Run            `json:"runs"`
-	Ready    []*Ready          `json:"ready,omitempty"`
+	When     time.Time            `json:"when"`
+	Machine  map[string]string    `json:"machine"`
+	EmptyRSS map[string]int       `json:"emptyRssKiB"`
+	Runs     []*Run               `json:"runs"`
+	Ready    []*Ready             `json:"ready,omitempty"`
+	Ways     map[string][]float64 `json:"ways,omitempty"` // the API server's µs a request, by round
 }
 
 func loadAverage() string {
@@ -171,7 +172,7 @@ func command(ctx context.Context) error {
 	rest := flag.Duration("rest", time.Minute, "how long to watch a subject at rest; 0 for not at all")
 	steadyFor := flag.Duration("steady", 20*time.Second, "how long to send changes; 0 for not at all")
 	rate := flag.Float64("rate", 50, "how many changes a second then")
-	phases := flag.String("phases", "cold,ready", "ready: until Ready, with scheduler and controllers; cold: all that is measured without")
+	phases := flag.String("phases", "cold,ready", "ready: until Ready, with scheduler and controllers; cold: all that is measured without; ways: what each way to write costs the server")
 	arrivals := flag.Int("arrivals", 100, "workloads of the phase ready, three pods each; three nodes take 109 workloads")
 	arriving := flag.Float64("arriving", 5, "how many of them a second")
 	out := flag.String("out", "", "where the JSON goes")
@@ -193,8 +194,8 @@ func command(ctx context.Context) error {
 	}
 	turns := strings.Split(*phases, ",")
 	for _, phase := range turns {
-		if phase != "ready" && phase != "cold" {
-			return fmt.Errorf("-phases: %q is neither ready nor cold", phase)
+		if phase != "ready" && phase != "cold" && phase != "ways" {
+			return fmt.Errorf("-phases: %q is none of cold, ready, ways", phase)
 		}
 	}
 	self, err := os.Executable()
@@ -210,6 +211,14 @@ func command(ctx context.Context) error {
 	note(result.Machine, *facts)
 	if slices.Contains(turns, "cold") {
 		if err := b.all(ctx, all, *rounds, chosen, *out, result); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(turns, "ways") {
+		if result.Ways, err = b.ways(ctx, *rounds); err != nil {
+			return err
+		}
+		if err := save(*out, result); err != nil {
 			return err
 		}
 	}

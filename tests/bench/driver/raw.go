@@ -11,6 +11,8 @@ import (
 	"time"
 )
 
+const asTheOperator = "?fieldManager=rempart&fieldValidation=Ignore"
+
 type rawResult struct{ Seconds float64 }
 
 // raw is the limit: the writes of a reconcile and nothing else. An apply and a merge patch a workload, one after the other,
@@ -41,9 +43,8 @@ func raw(kubectl, kubeconfig string, n, connections int) error {
 		if uid == "" {
 			return fmt.Errorf("no workload %s", nameOf(i))
 		}
-		const as = "?fieldManager=rempart&fieldValidation=Ignore" // as the operator asks
-		pairs[i] = pair{namespaced(deploymentsPath, namespaceOf(i), nameOf(i)) + as + "&force=true",
-			namespaced(workloadsPath, namespaceOf(i), nameOf(i)) + "/status" + as,
+		pairs[i] = pair{namespaced(deploymentsPath, namespaceOf(i), nameOf(i)) + asTheOperator + "&force=true",
+			namespaced(workloadsPath, namespaceOf(i), nameOf(i)) + "/status" + asTheOperator,
 			mustJSON(child(i, uid)), mustJSON(status(i, uid, now))}
 	}
 	fmt.Println("ready")

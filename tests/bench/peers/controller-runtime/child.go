@@ -116,6 +116,7 @@ func addZones(spec *corev1.PodSpec, zones []string) {
 
 func addSpread(spec *corev1.PodSpec, workload *TenantWorkload) {
 	constraint := corev1.TopologySpreadConstraint{MaxSkew: 1, TopologyKey: corev1.LabelTopologyZone, WhenUnsatisfiable: corev1.ScheduleAnyway,
+		NodeTaintsPolicy: ptr.To(corev1.NodeInclusionPolicyHonor), MatchLabelKeys: []string{"pod-template-hash"},
 		LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{workloadLabel: workload.Name}}}
 	add := func(c corev1.TopologySpreadConstraint) {
 		for _, theirs := range spec.TopologySpreadConstraints {

@@ -273,12 +273,15 @@ std::string WithReplicas(std::string rendered, std::int32_t replicas) {
   return rendered.insert(rendered.size() - 2, fmt::format(R"(,"replicas":{})", replicas));  // spec comes last
 }
 
+std::int64_t FirstOrdinal(const Json* spec) {
+  constexpr std::int64_t kMost = 1'000'000'000;
+  const Json* start = Member(Member(spec, "ordinals"), "start");
+  return start && start->is_number_integer() ? std::clamp<std::int64_t>(start->get<std::int64_t>(), 0, kMost) : 0;
+}
+
 std::int64_t FirstOrdinal(const api::TenantWorkload& workload) {
-  constexpr std::int64_t kLastOrdinal = 1'000'000'000;
   const auto spec = ParseJson(workload.child_json);
-  const Json* start = spec ? Member(Member(*spec, "ordinals"), "start") : nullptr;
-  return start && start->is_number_integer() ? std::clamp<std::int64_t>(start->get<std::int64_t>(), 0, kLastOrdinal)
-                                             : 0;
+  return FirstOrdinal(spec ? &*spec : nullptr);
 }
 
 bool IsChildOf(const api::Child& child, const api::TenantWorkload& workload) {

@@ -34,6 +34,7 @@ std::string OnlyCreate(std::string_view rendered);
 // What RenderChild gave for a workload that leaves replicas out, with so many.
 std::string WithReplicas(std::string rendered, std::int32_t replicas);
 // The number in the name of a StatefulSet's first pod.
+std::int64_t FirstOrdinal(const Json* spec);
 std::int64_t FirstOrdinal(const api::TenantWorkload& workload);
 
 // What selects the workload's pods, as text for the scale subresource: the tenant's own selector where the child spec

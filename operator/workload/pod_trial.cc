@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "operator/workload/child.h"
 #include "operator/workload/json_access.h"
 
 namespace rempart::workload {
@@ -118,12 +119,6 @@ void AddClaims(const Json& stateful_set, std::int64_t ordinal, Json& pod_spec) {
   pod_spec["volumes"] = std::move(volumes);
 }
 
-std::int64_t FirstOrdinal(const Json& stateful_set) {
-  constexpr std::int64_t kMost = 1'000'000'000;
-  const Json* start = Member(Member(SpecOf(stateful_set), "ordinals"), "start");
-  return start && start->is_number_integer() ? std::clamp<std::int64_t>(start->get<std::int64_t>(), 0, kMost) : 0;
-}
-
 }  // namespace
 
 TrialPlan PlanTrial(const WorkloadObservation& observed, const api::Child* child, bool made, const TrialMemory& before,
@@ -197,7 +192,7 @@ Json PodOf(Kind kind, const Json& child) {
                                                      {"name", name},
                                                      {"uid", TextAt(metadata, "uid")},
                                                      {"controller", true}}});
-  if (kind == Kind::kStatefulSet) AddClaims(child, FirstOrdinal(child), pod["spec"]);
+  if (kind == Kind::kStatefulSet) AddClaims(child, FirstOrdinal(SpecOf(child)), pod["spec"]);
   return pod;
 }
 
@@ -205,7 +200,7 @@ std::int64_t FirstMissing(const WorkloadObservation& observed, const Json& state
   std::set<std::string_view> names;
   for (const auto& place : observed.pods)
     if (!place.pod->ended()) names.insert(place.pod->meta.key.name);
-  std::int64_t ordinal = FirstOrdinal(stateful_set);
+  std::int64_t ordinal = FirstOrdinal(SpecOf(stateful_set));
   while (names.contains(fmt::format("{}-{}", observed.workload->meta.key.name, ordinal))) ++ordinal;
   return ordinal;
 }

@@ -24,6 +24,7 @@ class RegionTopic {
 struct RegionNews {
   RegionTopic has_nodes;  // its first node qualifies, or its last one is lost
   RegionTopic releases;   // other images are let into it than before
+  RegionTopic balancers;  // a Service of type LoadBalancer came or went, in any namespace
   RegionTopic findings;   // its status has something else to say: of its gate, an audit, what could not be written
 };
 

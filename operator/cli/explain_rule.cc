@@ -129,12 +129,13 @@ api::SovereignRegion AnyRegion() {
   return region;
 }
 
-// Of the rules that hold pods by the selector, and by the taint, a region has one kind.
+// No one region has them all: it holds pods by the selector or by the taint, and so on.
 std::vector<rules::Rule> EveryRule() {
   api::SovereignRegion region = AnyRegion();
   auto all = RulesOf(region, {});
   region.taint_outside_nodes = true;
-  for (rules::Rule& rule : RulesOf(region, {}))
+  region.rules.network->ingress_classes.reset();
+  for (rules::Rule& rule : rules::RulesOf(region, {.operator_user = kOperator, .other_balancers = true}))
     if (Find(all, rule.id) == nullptr) all.push_back(std::move(rule));
   std::ranges::sort(all, {}, &rules::Rule::id);
   return all;
@@ -158,7 +159,11 @@ Result<std::string> ExplainRule(std::string_view id, const RulesOfWhom& whom, bo
     const auto its = RulesOf(region, whom.places);
     const rules::Rule* rule = Find(its, general->id);
     if (rule == nullptr) {
-      text += Line("region", region.meta.key.name + " does not ask for this", page);
+      text += Line(
+          "region",
+          region.meta.key.name + (general->id == "RP-531" ? " asks for this while it shares load balancing with others"
+                                                          : " does not ask for this"),
+          page);
       continue;
     }
     asked = true;

@@ -190,6 +190,7 @@ class Fixer {
                  std::string(api::LevelOf(rules_.pod_security)));
     if (!rules_.network) return;
     if (rule == "RP-508") return NarrowEgress(found, field);
+    if (rule == "RP-531") return Set(field, "Local");
     if (rule == "RP-503") {
       if (const std::string one = Choose(rules_.network->load_balancer_classes, ""); !one.empty())
         Set("spec.loadBalancerClass", one);

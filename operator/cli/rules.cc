@@ -196,10 +196,9 @@ std::vector<RuleText> TextsOf(const std::vector<rules::Rule>& all, api::RegionRu
 }  // namespace
 
 std::vector<RuleText> RuleTexts(const std::vector<api::SovereignRegion>& regions, const RegionPlaces& places) {
-  using Language = api::RegionRules::Language;
-  const auto is_french = [](const auto& region) { return region.rules.language == Language::kFrench; };
+  const auto is_french = [](const auto& region) { return region.rules.language == api::Language::kFrench; };
   const bool french = !regions.empty() && std::ranges::all_of(regions, is_french);
-  const auto language = french ? Language::kFrench : Language::kEnglish;
+  const auto language = french ? api::Language::kFrench : api::Language::kEnglish;
   if (regions.size() != 1) return TextsOf(EveryRule(), language);
   const api::SovereignRegion& region = regions.front();
   std::vector<rules::Rule> all = rules::RulesOf(region, ContextOf(region, places, {{kOperator}, ""}).rules);

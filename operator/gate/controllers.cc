@@ -81,6 +81,7 @@ GateControllers::GateControllers(const cache::Services& services, OperatorIdenti
   const kube::Waker gate = services.AddController("gate", gates_);
   WakeGates(services.caches, gate);
   services.news.releases.AddListener([gate](const std::string& region) { gate.Now({"", region}); });
+  services.news.balancers.AddListener([gate](const std::string& region) { gate.Now({"", region}); });
   WakeSelfTests(services.caches, wake_self_test_);
   WakeGuards(services.caches, services.AddController("guard", guards_));
 }

@@ -31,6 +31,7 @@ Result<rules::PolicyContext> OperatorIdentity::Get(const api::SovereignRegion& r
   context->rules.other_regions = std::ranges::any_of(caches.regions.List(), [&](const auto& other) {
     return other->meta.key.name != region.meta.key.name && !caches.NodesWithLabel(other->meta.key.name).empty();
   });
+  context->rules.other_balancers = other_balancers_ && other_balancers_(*context);
   const auto profile = caches.ProfileOf(region);
   std::scoped_lock lock(mutex_);
   const auto known = places_.find(region.meta.uid);

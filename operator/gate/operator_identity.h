@@ -25,8 +25,12 @@ class OperatorIdentity {
   // those that the region lists itself, if any.
   Result<rules::PolicyContext> Get(const api::SovereignRegion& region, const cache::Caches& caches,
                                    std::stop_token stop);
+  // Before any thread is started: who knows RuleContext::other_balancers.
+  using OtherBalancers = std::function<bool(const rules::PolicyContext&)>;
+  void AskBalancers(OtherBalancers others) { other_balancers_ = std::move(others); }
 
  private:
+  OtherBalancers other_balancers_;
   const WhoAmI who_am_i_;
   std::mutex mutex_;
   std::optional<rules::PolicyContext> context_;

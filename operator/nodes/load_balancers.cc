@@ -36,6 +36,10 @@ std::optional<bool> ExcludesOutside(const BalancerObservation& observed, const E
 LoadBalancers::LoadBalancers(const cache::Services& services, OperatorIdentity& identity)
     : caches_(services.caches), clock_(services.clock), identity_(identity), services_("services", Decode) {
   services.watches.Add(kServices, services_, {.field_selector = "spec.type=LoadBalancer"});
+  identity.AskBalancers([this](const rules::PolicyContext& context) { return OthersHaveSome(context); });
+  AddListener([this, &news = services.news] {
+    for (const auto& region : caches_.regions.List()) news.balancers.Tell(region->meta.key.name);
+  });
 }
 
 void LoadBalancers::AddListener(const std::function<void()>& wake) {
@@ -50,21 +54,25 @@ std::optional<bool> LoadBalancers::ExcludeOutside(std::stop_token stop) const {
   if (observed.regions.empty()) return false;
   for (const RegionPtr& region : observed.regions)
     if (caches_.AnyNodeWithLabel(region->meta.key.name)) observed.with_nodes.insert(region->meta.key.name);
+  if (services_.size() > 0) {
+    const auto identity = identity_.Get(std::move(stop));
+    if (!identity) return std::nullopt;
+    observed.others = OthersHaveSome(*identity);
+  }
+  return ExcludesOutside(observed, {.profiles = caches_.ProfilesOf(observed.regions), .now = clock_.Now()});
+}
+
+// Those of exempt namespaces, too: the platform's own way in may run on nodes outside.
+bool LoadBalancers::OthersHaveSome(const rules::PolicyContext& identity) const {
   std::set<NamespacePtr> balanced;
   for (const auto& service : services_.List())
     if (auto ns = caches_.namespaces.Get({"", service->meta.key.ns})) balanced.insert(std::move(ns));
-  if (!balanced.empty()) {
-    const auto identity = identity_.Get(std::move(stop));
-    if (!identity) return std::nullopt;
-    // Those of exempt namespaces, too: the platform's own way in may run on nodes outside.
-    const std::vector<NamespacePtr> all(balanced.begin(), balanced.end());
-    std::set<std::string> governed;
-    for (const RegionPtr& region : observed.regions)
-      for (std::string& ns : NamespacesOf(*region, observed.regions, all, *identity).governed)
-        governed.insert(std::move(ns));
-    observed.others = governed.size() < balanced.size();
-  }
-  return ExcludesOutside(observed, {.profiles = caches_.ProfilesOf(observed.regions), .now = clock_.Now()});
+  const std::vector<NamespacePtr> all(balanced.begin(), balanced.end());
+  const std::vector<RegionPtr> regions = caches_.RegionsByAge();
+  std::set<std::string> governed;
+  for (const RegionPtr& region : regions)
+    for (std::string& ns : NamespacesOf(*region, regions, all, identity).governed) governed.insert(std::move(ns));
+  return governed.size() < balanced.size();
 }
 
 }  // namespace rempart::perimeter

@@ -1,7 +1,7 @@
 // Whether the cluster's load balancers are to leave out nodes that no region has. A load balancer sends to each node,
 // and the node passes on to wherever a pod is: what clients send to a region would come through a node abroad.
 // Kubernetes leaves out nodes with a label (see operator/api/node_marks.h), but for all load balancers alike: so it is
-// set only where those of regions are the only ones.
+// set only where those of regions are the only ones. Elsewhere RP-531 keeps the traffic off such nodes.
 #pragma once
 
 #include <optional>
@@ -45,6 +45,8 @@ class LoadBalancers {
   std::optional<bool> ExcludeOutside(std::stop_token stop) const;
 
  private:
+  bool OthersHaveSome(const rules::PolicyContext& identity) const;
+
   const cache::Caches& caches_;
   const Clock& clock_;
   OperatorIdentity& identity_;

@@ -1,4 +1,4 @@
-// RP-520 to RP-529: what add-ons of the cluster do that a Service, an Ingress or a NetworkPolicy does too, and for
+// RP-520 to RP-530: what add-ons of the cluster do that a Service, an Ingress or a NetworkPolicy does too, and for
 // which the region has rules already. Istio, external-dns, the Multi-Cluster Services API, cluster-wide network
 // policies.
 #include <fmt/format.h>
@@ -62,8 +62,8 @@ void AddAddressRule(const Targets& targets, Table& table) {
             All(endpoint["targets"].AsList(), [&](const Item& one) { return targets.Has(one.AsText()); }));
   };
   // Then its hosts are asked of DNS, or each client says itself where to.
-  const Bool by_name = IsIstios("ServiceEntry") && IsEmpty(endpoints) && !spec["workloadSelector"].Present() &&
-                       !targets.Has(Literal("x"));
+  const Bool selects = spec["workloadSelector"].Present() && spec["resolution"].AsText() == "STATIC";
+  const Bool by_name = IsIstios("ServiceEntry") && IsEmpty(endpoints) && !selects && !targets.Has(Literal("x"));
   const Bool concerns =
       In(Object()["kind"].AsText(), Literal(std::vector<std::string>{"DNSEndpoint", "ServiceEntry", "WorkloadEntry"}));
   table.push_back({.id = "RP-520",
@@ -177,6 +177,7 @@ void AddNameRules(const api::RegionRules::Network& network, const Targets& targe
   if (!network.gateway_classes || !network.gateway_classes->empty()) add("RP-526", Gate::kGateways, false);
   add("RP-527", Gate::kPods, false);
   add("RP-528", Gate::kAttachments, false);
+  if (!network.ingress_classes) add("RP-530", Gate::kIngresses, false);  // else RP-514 does
 }
 
 }  // namespace

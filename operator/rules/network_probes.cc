@@ -40,13 +40,14 @@ Created ServiceWith(const Json& spec) {
   return {kServices, std::move(service)};
 }
 Created BalancerWith(const Region& region, const Json& spec) {
-  Created service = ServiceWith({{"type", "LoadBalancer"}});
+  Created service = ServiceWith({{"type", "LoadBalancer"}, {"externalTrafficPolicy", "Local"}});
   service.object["spec"]["loadBalancerClass"] = region.rules.network->load_balancer_classes.front();
   service.object["spec"].merge_patch(spec);
   return service;
 }
 Created IngressWith(const Region& region, const Json& patch) {
-  Json ingress = Ingress(FirstOf(*region.rules.network->ingress_classes, ""));
+  const auto& classes = region.rules.network->ingress_classes;
+  Json ingress = Ingress(classes ? FirstOf(*classes, "") : "");
   ingress.merge_patch(patch);
   return {kIngresses, std::move(ingress)};
 }
@@ -68,6 +69,7 @@ CreatedOr ExternalName(const Region&, const Json&) {
 CreatedOr ExternalIps(const Region&, const Json&) { return ServiceWith({{"externalIPs", {"192.0.2.1"}}}); }
 CreatedOr UnknownBalancer(const Region& region, const Json&) {
   return ServiceWith({{"type", "LoadBalancer"},
+                      {"externalTrafficPolicy", "Local"},
                       {"loadBalancerClass", NoneOf(region.rules.network->load_balancer_classes, "rempart.dev/probe")}});
 }
 CreatedOr BalancerAnnotated(const Region& region, const Json&) {
@@ -79,6 +81,9 @@ CreatedOr BalancerOutside(const Region& region, const Json&) {
   return Outside(region.rules.network->ranges, [&](const std::string& address) {
     return BalancerWith(region, {{"loadBalancerIP", address}});
   });
+}
+CreatedOr BalancerOverAllNodes(const Region& region, const Json&) {
+  return BalancerWith(region, {{"externalTrafficPolicy", "Cluster"}});
 }
 CreatedOr SliceOutside(const Region& region, const Json&) {
   return Outside(region.rules.network->ranges, [](const std::string& address) {
@@ -177,6 +182,7 @@ CreatedOr NamedAddon(const Region& region, const Json&) {
 }
 CreatedOr NamedService(const Region& region, const Json&) { return Named(region, ServiceWith(Json::object())); }
 CreatedOr NamedGateway(const Region& region, const Json&) { return Named(region, GatewayWith(region, Json::object())); }
+CreatedOr NamedIngress(const Region& region, const Json&) { return Named(region, IngressWith(region, Json::object())); }
 CreatedOr NamedPod(const Region& region, const Json& pod) { return Named(region, {api::kPods, pod}); }
 CreatedOr OpenedForAll(const Region&, const Json&) {
   return Created{kAdminPolicies,
@@ -192,20 +198,21 @@ CreatedOr OtherNetwork(const Region& region, const Json& pod) {
 
 const std::map<std::string, MakeCreated>& AgainstNetworkRules() {
   static const std::map<std::string, MakeCreated> table = {
-      {"RP-501", ExternalName},        {"RP-502", ExternalIps},
-      {"RP-503", UnknownBalancer},     {"RP-504", BalancerAnnotated},
-      {"RP-505", SliceOutside},        {"RP-506", EndpointsOutside},
-      {"RP-507", DefaultDenyTaken},    {"RP-508", EgressWidened},
-      {"RP-509", SetWidened},          {"RP-510", UnknownIngressClass},
-      {"RP-511", UnknownGatewayClass}, {"RP-512", GatewayWithAddress},
-      {"RP-513", GatewayAnnotated},    {"RP-514", IngressLeadsAway},
-      {"RP-515", IngressToResource},   {"RP-516", RouteToOther},
-      {"RP-517", OtherNetwork},        {"RP-518", BalancerOutside},
-      {"RP-520", NameLeadsAway},       {"RP-521", SentToAnyHost},
-      {"RP-522", UnknownProxy},        {"RP-523", OfOtherClusters},
-      {"RP-524", NamedAddon},          {"RP-525", NamedService},
-      {"RP-526", NamedGateway},        {"RP-527", NamedPod},
-      {"RP-529", OpenedForAll},
+      {"RP-501", ExternalName},         {"RP-502", ExternalIps},
+      {"RP-503", UnknownBalancer},      {"RP-504", BalancerAnnotated},
+      {"RP-505", SliceOutside},         {"RP-506", EndpointsOutside},
+      {"RP-507", DefaultDenyTaken},     {"RP-508", EgressWidened},
+      {"RP-509", SetWidened},           {"RP-510", UnknownIngressClass},
+      {"RP-511", UnknownGatewayClass},  {"RP-512", GatewayWithAddress},
+      {"RP-513", GatewayAnnotated},     {"RP-514", IngressLeadsAway},
+      {"RP-515", IngressToResource},    {"RP-516", RouteToOther},
+      {"RP-517", OtherNetwork},         {"RP-518", BalancerOutside},
+      {"RP-520", NameLeadsAway},        {"RP-521", SentToAnyHost},
+      {"RP-522", UnknownProxy},         {"RP-523", OfOtherClusters},
+      {"RP-524", NamedAddon},           {"RP-525", NamedService},
+      {"RP-526", NamedGateway},         {"RP-527", NamedPod},
+      {"RP-529", OpenedForAll},         {"RP-530", NamedIngress},
+      {"RP-531", BalancerOverAllNodes},
   };
   return table;
 }

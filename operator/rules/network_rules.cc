@@ -24,7 +24,7 @@ constexpr char kIngressAnnotation[] =
     R"(snippet|/(mirror-|auth-(url|uri|signin$)|oauth|proxy-redirect-|config-(backend|frontend|tcp)|)"
     R"(router\.middlewares|actions\.|conditions\.)|/((permanent|temporal|request|http)-redirect|)"
     R"(redirect-(to|regex|replacement)|upstream-vhost|set-host|backend-hostname|host-header|auth-tls-error-page|)"
-    R"(svc-namespace|plugin-config-name)$|login-url$|log-destination|^external-dns\.[^/]*/target$|)"
+    R"(svc-namespace|plugin-config-name)$|login-url$|log-destination|^external-dns\.[^/]*/target(-from)?$|)"
     R"(^(konghq\.com/(plugins|override)|getambassador\.io/config|zalando\.org/skipper-(filter|routes)|)"
     R"(alb\.ingress\.kubernetes\.io/auth-))";
 
@@ -282,6 +282,21 @@ void AddEntryRules(const api::SovereignRegion& region, Table& table) {
   if (network.ingress_classes) AddIngressRules(network, table);
   if (network.gateway_classes) AddGatewayRules(network, table);
   AddRouteRule(table);
+}
+
+void AddBalancerPathRule(const api::SovereignRegion& region, const RuleContext& context, Table& table) {
+  if (!region.rules.network || region.rules.network->load_balancer_classes.empty()) return;
+  if (!context.other_regions && !context.other_balancers) return;  // nodes outside are taken out of load balancing
+  table.push_back(
+      {.id = "RP-531",
+       .gate = Gate::kServices,
+       .subjects = {{{"spec", "externalTrafficPolicy"}}},
+       .holds = Object()["spec"]["type"].AsText() != "LoadBalancer" || It().AsText() == "Local",
+       .shown = Literal("Cluster"),
+       .wrong = {"lets traffic pass through nodes outside the region, which others' load balancers need",
+                 "laisse passer le trafic par des nœuds hors de la région, dont d'autres répartiteurs ont besoin"},
+       .fix = {"set spec.externalTrafficPolicy to Local", "donnez à spec.externalTrafficPolicy la valeur Local"},
+       .clauses = kClauses});
 }
 
 }  // namespace rempart::rules

@@ -116,6 +116,32 @@ Json OfNoWorkload() {
   return {{"matchExpressions", Json::array({{{"key", api::kWorkloadLabel}, {"operator", "DoesNotExist"}}})}};
 }
 
+struct TemplateKinds {
+  std::string_view name;
+  std::vector<std::string> path;  // to the template
+  std::vector<GateRequests::Resources> resources;
+};
+
+// Asks rules for pods of templates that are new or changed.
+Policy TemplatePolicyOf(const TemplateKinds& kinds, std::vector<Rule> rules, const api::SovereignRegion& region,
+                        const PolicyContext& context) {
+  const auto& [name, path, resources] = kinds;
+  Item pods = Object(), before = OldObject();
+  for (const std::string& step : path) pods = pods[std::string_view(step)], before = before[std::string_view(step)];
+  std::vector<const Rule*> pointers;
+  for (Rule& rule : rules) {
+    for (Subject& subject : rule.subjects) subject.path.insert(subject.path.begin(), path.begin(), path.end());
+    rule.holds.node = Replace(rule.holds, "object", pods).node;
+    if (rule.shown.node) rule.shown.node = Replace(rule.shown, "object", pods).node;
+    pointers.push_back(&rule);
+  }
+  const Bool untouched = Request()["operation"].AsText() == "UPDATE" && Same(pods, before);
+  const GateRequests requests{name, {"CREATE", "UPDATE"}, GateRequests::Scope::kNamespaces, untouched, resources};
+  Policy policy = PolicyOf(requests, pointers, region, context);
+  policy.binding["spec"]["matchResources"]["objectSelector"] = OfNoWorkload();
+  return policy;
+}
+
 // Whether the request is of somebody whom the list names: CEL.
 std::string CelIsOneOf(const std::vector<std::string>& people) {
   constexpr std::string_view kGroup = "group:", kUser = "user:";
@@ -184,40 +210,31 @@ std::vector<Policy> PoliciesOf(const std::vector<Rule>& rules, const api::Sovere
 std::vector<Policy> TemplatePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context) {
   std::vector<Policy> policies;
   if (region.rules.enforcement != api::RegionRules::Enforcement::kWarn) return policies;
-  struct Kinds {
-    std::string_view name;
-    std::vector<std::string> path;  // to the template
-    std::vector<GateRequests::Resources> resources;
-  };
-  const std::vector<Kinds> all = {
+  const std::vector<TemplateKinds> all = {
       {"templates",
        {"spec", "template"},
        {{"apps", "v1", {"deployments", "statefulsets", "daemonsets"}}, {"batch", "v1", {"jobs"}}}},
       {"crontemplates", {"spec", "jobTemplate", "spec", "template"}, {{"batch", "v1", {"cronjobs"}}}}};
-  for (const auto& [name, path, resources] : all) {
-    Item pods = Object(), before = OldObject();
-    for (const std::string& step : path) pods = pods[std::string_view(step)], before = before[std::string_view(step)];
-    std::vector<Rule> rules;
-    for (Rule rule : RulesOf(region, context.rules)) {
-      // The selector is added to pods, once the region enforces.
-      if (rule.gate != Gate::kPods || rule.needs_request || rule.audit_only || rule.id == kSelectorRule) continue;
-      for (Subject& subject : rule.subjects) subject.path.insert(subject.path.begin(), path.begin(), path.end());
-      rule.holds.node = Replace(rule.holds, "object", pods).node;
-      if (rule.shown.node) rule.shown.node = Replace(rule.shown, "object", pods).node;
-      rules.push_back(std::move(rule));
-    }
-    if (rules.empty()) continue;
-    std::vector<const Rule*> pointers;
-    pointers.reserve(rules.size());
-    for (const Rule& rule : rules) pointers.push_back(&rule);
-    const Bool untouched = Request()["operation"].AsText() == "UPDATE" && Same(pods, before);
-    const GateRequests requests{name, {"CREATE", "UPDATE"}, GateRequests::Scope::kNamespaces, untouched, resources};
-    Policy policy = PolicyOf(requests, pointers, region, context);
+  std::vector<Rule> rules = RulesOf(region, context.rules);
+  // The selector is added to pods, once the region enforces.
+  std::erase_if(rules, [](const Rule& rule) {
+    return rule.gate != Gate::kPods || rule.needs_request || rule.audit_only || rule.id == kSelectorRule;
+  });
+  if (rules.empty()) return policies;
+  for (const TemplateKinds& kinds : all) {
+    Policy& policy = policies.emplace_back(TemplatePolicyOf(kinds, rules, region, context));
     policy.binding["spec"]["validationActions"] = Json::array({"Warn"});  // its pods are in the audit log
-    policy.binding["spec"]["matchResources"]["objectSelector"] = OfNoWorkload();
-    policies.push_back(std::move(policy));
   }
   return policies;
+}
+
+std::optional<Policy> DaemonSetPolicyOf(const api::SovereignRegion& region, const PolicyContext& context) {
+  if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || !NeedsSelector(region, context.rules))
+    return std::nullopt;
+  std::vector<Rule> rules = RulesOf(region, context.rules);
+  std::erase_if(rules, [](const Rule& rule) { return rule.id != kSelectorRule; });
+  return TemplatePolicyOf({"daemonsets", {"spec", "template"}, {{"apps", "v1", {"daemonsets"}}}}, std::move(rules),
+                          region, context);
 }
 
 std::optional<Policy> MutationOf(const api::SovereignRegion& region, const PolicyContext& context) {

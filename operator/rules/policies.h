@@ -40,6 +40,9 @@ std::vector<Policy> PoliciesOf(const std::vector<Rule>& rules, const api::Sovere
 // In a region that warns: what tells whoever applies a Deployment, StatefulSet, DaemonSet, Job or CronJob what is wrong
 // with the pods that will be made from it. Only their controllers would hear it otherwise. Refuses nothing.
 std::vector<Policy> TemplatePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context);
+// For servers that cannot mutate: refuses a DaemonSet's new template without the selector. Its controller would end a
+// running pod first, and only then find that the next one is refused.
+std::optional<Policy> DaemonSetPolicyOf(const api::SovereignRegion& region, const PolicyContext& context);
 
 // What gives pods the region's node label in their nodeSelector (KEP-3962), so that whoever applies a pod need not know
 // of it: in a region that enforces, and whose pods need it (NeedsSelector); else none. A selector that names something

@@ -119,7 +119,8 @@ struct RuleContext {
   // Not given where the profile that the region names is not at hand: then what the region itself lists is all that
   // is known, and where it lists nothing, nothing is asked of topologies. Given and empty: no place is the region's.
   std::optional<Places> places = {};
-  bool other_regions = false;  // the cluster has, with nodes, which carry no taint of those outside
+  bool other_regions = false;    // the cluster has, with nodes, which carry no taint of those outside
+  bool other_balancers = false;  // a namespace of no region has a Service of type LoadBalancer
 };
 
 // What each pod of a region has to select nodes by: its label.

@@ -10,16 +10,17 @@ namespace rempart::rules {
 
 using Table = std::vector<Rule>;
 
-void AddPlacementRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);  // RP-1xx
-void AddNodeRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);       // RP-2xx
-void AddImageRules(const api::SovereignRegion& region, Table& table);                                  // RP-3xx
-void AddStorageRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);    // RP-4xx
-void AddNetworkRules(const api::SovereignRegion& region, Table& table);                                // RP-5xx
-void AddEgressRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);     // RP-507-9, 517
-void AddEntryRules(const api::SovereignRegion& region, Table& table);                                  // RP-510 to 516
-void AddAddonRules(const api::SovereignRegion& region, Table& table);                                  // RP-520 to 528
-void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);        // RP-6xx
-void AddControlRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);    // RP-7xx
+void AddPlacementRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);    // RP-1xx
+void AddNodeRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);         // RP-2xx
+void AddImageRules(const api::SovereignRegion& region, Table& table);                                    // RP-3xx
+void AddStorageRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);      // RP-4xx
+void AddNetworkRules(const api::SovereignRegion& region, Table& table);                                  // RP-5xx
+void AddEgressRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);       // RP-507-9,517
+void AddEntryRules(const api::SovereignRegion& region, Table& table);                                    // RP-510-516
+void AddAddonRules(const api::SovereignRegion& region, Table& table);                                    // RP-520-530
+void AddBalancerPathRule(const api::SovereignRegion& region, const RuleContext& context, Table& table);  // RP-531
+void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);          // RP-6xx
+void AddControlRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);      // RP-7xx
 
 // What is asked about. What is deleted has no object, and where a collection is, the request has no name.
 Bool IsDeletion();

@@ -7,6 +7,7 @@
 
 #include "operator/api/node_marks.h"
 #include "operator/nodes/node_plan.h"
+#include "operator/rules/probe_objects.h"
 #include "tests/cluster/gate_fixture.h"
 #include "tests/support/events.h"
 
@@ -163,16 +164,22 @@ TEST_F(BarePodsTest, StayWhereTheRegionOnlyAudits) {
 
 // Its controller makes a pod for each node that the template fits, and an update waits for those that never start.
 TEST_F(BarePodsTest, ADaemonSetIsUpdatedToItsEnd) {
-  REMPART_FROM_1_36("the server gives DaemonSets the selector");
   Declare("Enforce", {{"images", {{"released", Json::array({kDigest, kOther})}}}});
   Json spec = Pod()["spec"];
   spec.erase("nodeSelector");
-  Create({{"apiVersion", "apps/v1"},
-          {"kind", "DaemonSet"},
-          {"metadata", {{"name", "agent"}, {"namespace", ns_}}},
-          {"spec",
-           {{"selector", {{"matchLabels", {{"app", "agent"}}}}},
-            {"template", {{"metadata", {{"labels", {{"app", "agent"}}}}}, {"spec", spec}}}}}});
+  const auto agent = [&] {
+    return Json{{"apiVersion", "apps/v1"},
+                {"kind", "DaemonSet"},
+                {"metadata", {{"name", "agent"}, {"namespace", ns_}}},
+                {"spec",
+                 {{"selector", {{"matchLabels", {{"app", "agent"}}}}},
+                  {"template", {{"metadata", {{"labels", {{"app", "agent"}}}}}, {"spec", spec}}}}}};
+  };
+  if (!ServerIsNewest()) {  // it cannot add the selector, and says so before a pod is at stake
+    ASSERT_TRUE(AwaitServer([&] { return RulesNamed(DryRun(api::kDaemonSets, agent())).contains("RP-103"); }));
+    spec = Pod()["spec"];
+  }
+  Create(agent());
   const auto rolled_out = [&] {
     return cluster().Await(api::kDaemonSets, {ns_, "agent"}, [](const Json& set) {
       const Json status = set.is_object() ? set.value("status", Json::object()) : Json::object();
@@ -225,6 +232,13 @@ TEST_F(BarePodsTest, LoadBalancersLeaveOutNodesAbroadUnlessOthersHaveSome) {
                                 {"metadata", {{"name", "shop"}, {"namespace", others}}},
                                 {"spec", {{"type", "LoadBalancer"}, {"ports", Json::array({{{"port", 80}}})}}}}));
   EXPECT_TRUE(excluded(false)) << "they need it";
+  Json own = rules::probe::Service();
+  own["metadata"]["namespace"] = ns_;
+  own["spec"].update(
+      {{"type", "LoadBalancer"}, {"loadBalancerClass", Stored().rules.network->load_balancer_classes.at(0)}});
+  EXPECT_TRUE(AwaitServer([&] { return RulesNamed(DryRun(rules::probe::kServices, own)).contains("RP-531"); }));
+  own["spec"]["externalTrafficPolicy"] = "Local";
+  EXPECT_TRUE(DryRun(rules::probe::kServices, own));
   (void)cluster().Delete(api::kNamespaces, {"", others});
   EXPECT_TRUE(excluded(true));
 }

@@ -157,10 +157,12 @@ TEST_F(GateReconcilerTest, OnlyWhatDiffersIsWritten) {
                                   "replace validatingadmissionpolicies france.bindings.rempart.dev",
                                   "replace validatingadmissionpolicies france.nodes.rempart.dev",
                                   "replace validatingadmissionpolicies france.namespaces.rempart.dev",
+                                  "create validatingadmissionpolicies france.daemonsets.rempart.dev",
                                   "replace validatingadmissionpolicybindings france.pods.rempart.dev",
                                   "replace validatingadmissionpolicybindings france.bindings.rempart.dev",
                                   "replace validatingadmissionpolicybindings france.nodes.rempart.dev",
-                                  "replace validatingadmissionpolicybindings france.namespaces.rempart.dev"));
+                                  "replace validatingadmissionpolicybindings france.namespaces.rempart.dev",
+                                  "create validatingadmissionpolicybindings france.daemonsets.rempart.dev"));
   EXPECT_THAT(events.notes, IsEmpty()) << "nobody else changed anything";
 }
 
@@ -213,7 +215,9 @@ TEST_F(GateReconcilerTest, PodsAreMendedWhereTheServerCanAndNoTaintDoesThatJob) 
                                   "create mutatingadmissionpolicies france.daemonsets.rempart.dev",
                                   "create mutatingadmissionpolicybindings france.daemonsets.rempart.dev",
                                   "create mutatingadmissionpolicies france.pod-security.rempart.dev",
-                                  "create mutatingadmissionpolicybindings france.pod-security.rempart.dev"));
+                                  "create mutatingadmissionpolicybindings france.pod-security.rempart.dev",
+                                  "delete validatingadmissionpolicybindings france.daemonsets.rempart.dev",
+                                  "delete validatingadmissionpolicies france.daemonsets.rempart.dev"));
   const Json policy = server.objects.at({api::GateKind::kMutation, "france.placement.rempart.dev"});
   EXPECT_EQ(policy["spec"]["failurePolicy"], "Ignore");
   EXPECT_THAT(Look(), IsEmpty());

@@ -38,7 +38,8 @@ TEST(Addons, LeadNowhereElse) {
       {kDns, "DNSEndpoint", R"({"endpoints":7})", "RP-520 spec"},
       {kDns, "DNSEndpoint", "{}", ""},
       {kIstio, "ServiceEntry", R"({"hosts":["db.fr"],"resolution":"STATIC","endpoints":[{"address":"10.1.2.3"}]})", ""},
-      {kIstio, "ServiceEntry", R"({"hosts":["db.fr"],"workloadSelector":{"labels":{"app":"db"}}})", ""},
+      {kIstio, "ServiceEntry", R"({"hosts":["db.fr"],"workloadSelector":{"labels":{"app":"db"}}})", "RP-520 spec"},
+      {kIstio, "ServiceEntry", R"({"hosts":["db.fr"],"resolution":"STATIC","workloadSelector":{}})", ""},
       {kIstio, "ServiceEntry", R"({"hosts":["db.fr"],"endpoints":[{"address":"192.0.2.1"}]})", "RP-520 spec"},
       {kIstio, "ServiceEntry", R"({"hosts":["db.fr"],"endpoints":[{"address":"x.example"}]})", "RP-520 spec"},
       {kIstio, "ServiceEntry", R"({"hosts":["api.example"],"resolution":"DNS"})", "RP-520 spec"},
@@ -244,6 +245,17 @@ TEST(Attachments, AskForNoOtherNetworks) {
                     {Gate::kAttachments, &other, &other, &request})
                   .empty())
       << "a pod of before the rules has a status all the same";
+}
+
+TEST(Addons, NamesOfAnIngressWithAndWithoutClasses) {
+  auto region = test::Region();
+  Json ingress = Of("networking.k8s.io/v1", "Ingress", "{}");
+  ingress["spec"]["ingressClassName"] = region.rules.network->ingress_classes->at(0);
+  ingress["metadata"]["annotations"]["external-dns.kubernetes.io/target-from"] = "lb.example";
+  EXPECT_EQ(Found(Gate::kIngresses, ingress, region), "RP-514 metadata.annotations");
+  region.rules.network->ingress_classes.reset();
+  EXPECT_EQ(Found(Gate::kIngresses, ingress, region),
+            "RP-530 metadata.annotations.external-dns.kubernetes.io/target-from");
 }
 
 }  // namespace

@@ -113,6 +113,7 @@ target_link_libraries(rempart_pkcs11 PRIVATE OpenSSL::Crypto)
 rempart_library(rempart_oci src/oci rempart_crypto rempart_http)
 rempart_library(rempart_rest src/rest rempart_http)
 # Programs that call nobody, as the plugin, do not load it.
+set_target_properties(rempart_rest PROPERTIES UNITY_BUILD OFF)
 target_link_libraries(rempart_rest PRIVATE -Wl,--push-state,--as-needed,${CPPREST},--pop-state OpenSSL::SSL)
 rempart_library(rempart_manifest src/manifest rempart_base simdjson::simdjson PkgConfig::YAML PkgConfig::YAML_CPP)
 rempart_library(rempart_kube src/kube rempart_crypto rempart_http rempart_manifest simdjson::simdjson)
@@ -153,6 +154,8 @@ foreach(main ${mains})
   string(REPLACE "_" "-" program ${program})
   add_executable(${program} ${main})
   target_link_libraries(${program} PRIVATE rempart_main)
+  # mold takes whatever has a template in common out of a library: each program would hold the other two.
+  target_link_options(${program} PRIVATE -fuse-ld=bfd)
 endforeach()
 
 # Stands beside kubectl-rempart, where kubectl looks for it.

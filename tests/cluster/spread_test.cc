@@ -140,9 +140,13 @@ TEST_F(SpreadTest, ADaemonSetOfOneZoneKeepsItsPodWhileTheZonesLabelIsGone) {
   const Json pod = cluster().List(api::kPods, ns_, "rempart.dev/workload=web").value().at(0);
   ASSERT_TRUE(cluster().MergePatch(api::kNodes, {"", NodeName("a")},
                                    {{"metadata", {{"labels", {{api::kTopologyZone, nullptr}}}}}}));
-  // Its controller has seen the node as it is now.
-  ASSERT_TRUE(cluster().Await(api::kDaemonSets, {ns_, "web"},
-                              [](const Json& set) { return set["status"]["desiredNumberScheduled"] == 0; }));
+  // Until its controller, which looks anew after each change, has seen the node as it is now.
+  int change = 0;
+  ASSERT_TRUE(AwaitServer([&] {
+    const auto set = cluster().MergePatch(api::kDaemonSets, {ns_, "web"},
+                                          {{"metadata", {{"annotations", {{"change", std::to_string(++change)}}}}}});
+    return set && (*set)["status"]["desiredNumberScheduled"] == 0;
+  }));
   const auto still = cluster().Get(api::kPods, {ns_, pod["metadata"]["name"].get<std::string>()});
   ASSERT_TRUE(still);
   EXPECT_FALSE((*still)["metadata"].contains("deletionTimestamp"));

@@ -62,6 +62,13 @@ struct File {
   std::string added;                 // behind all its documents
 };
 
+// A document with the objects that it holds. YAML does not know all of JSON's escapes.
+std::optional<Json> ReadList(std::string_view text) {
+  if (auto json = ParseJson(text, {.max_bytes = text.size()})) return *std::move(json);
+  auto yaml = manifest::ReadYaml(text, manifest::YamlScalars::kKubernetes, {text.size(), 2'000'000, 100});
+  return yaml ? std::optional(*std::move(yaml)) : std::nullopt;
+}
+
 class Run {
  public:
   Run(Jurisdiction& regions, ImageBook& images) : regions_(regions), images_(images) {}
@@ -90,8 +97,8 @@ class Run {
       if (auto object = MendObject(manifest, source, part)) mended.emplace_back(manifest.pointer, *std::move(object));
     }
     if (mended.empty()) return;
-    const manifest::YamlLimits limits{part.text.text.size(), 2'000'000, 100};
-    const auto before = manifest::ReadYaml(part.text.text, manifest::YamlScalars::kKubernetes, limits);
+    const auto before = mended.front().first.empty() ? std::optional(std::move(manifests.objects.front().object))
+                                                     : ReadList(part.text.text);
     if (!before || several) {
       part.problems.push_back(
           fmt::format("{}: several JSON values in one document: write --- between them, or put them "
@@ -100,12 +107,12 @@ class Run {
       part.outcomes.clear();
       return;
     }
-    Json after = *before;
+    Json after = mended.front().first.empty() ? Json() : *before;
     for (auto& [pointer, object] : mended) {
       Json& place = after[Json::json_pointer(pointer)];
       // A list's items may leave out what the list says.
       for (const char* member : {"apiVersion", "kind"})
-        if (!place.contains(member)) object.erase(member);
+        if (!pointer.empty() && !place.contains(member)) object.erase(member);
       place = std::move(object);
     }
     part.written = manifest::Rewrite(part.text.text, *before, after);
@@ -119,7 +126,8 @@ class Run {
   std::optional<Json> MendObject(manifest::Manifest& manifest, const std::string& source, FixPart& part) {
     Json& object = manifest.object;
     const std::string api_version = object["apiVersion"].get<std::string>(), kind = object["kind"].get<std::string>();
-    const Json given = object;
+    const bool has_metadata = object.contains("metadata");
+    Json given = ValueAt(object, {"metadata"});
     Json& metadata = object["metadata"];
     if (metadata.is_null()) metadata = Json::object();
     const auto text_at = [&](const char* key) {
@@ -147,7 +155,9 @@ class Run {
     if (!changed) return std::nullopt;
     // What was filled in to judge it is not the manifest's.
     if (!states_namespace) fixed.object["metadata"].erase("namespace");
-    if (!given.contains("metadata") && fixed.object["metadata"].empty()) fixed.object.erase("metadata");
+    metadata = std::move(given);
+    if (!has_metadata) object.erase("metadata");
+    if (!has_metadata && fixed.object["metadata"].empty()) fixed.object.erase("metadata");
     return std::move(fixed.object);
   }
 
@@ -250,7 +260,7 @@ std::string TextOf(const File& file, const std::vector<FixPart>& parts, std::siz
   return with_returns;
 }
 
-// Paths in a chart's values whose last member has this name and value: "controller.hostNetwork".
+// Paths in a chart's values whose last member has this name: "controller.hostNetwork".
 void FindValues(const Json& values, const std::string& path, const std::string& name, std::vector<std::string>& found) {
   if (!values.is_object() || found.size() >= 3) return;
   for (const auto& [key, value] : values.items()) {
@@ -258,6 +268,23 @@ void FindValues(const Json& values, const std::string& path, const std::string& 
     if (key == name) found.push_back(below);
     FindValues(value, below, name, found);
   }
+}
+
+// A subchart's template ("shop/charts/redis/templates/a.yaml") reads only the values under that subchart's name.
+std::vector<std::string> ValuesOfTemplate(const Json& values, std::string_view source, const std::string& name) {
+  constexpr std::string_view kSubchart = "/charts/";
+  const Json* own = &values;
+  std::string path;
+  for (std::size_t at = 0; (at = source.find(kSubchart)) != source.npos;) {
+    source.remove_prefix(at + kSubchart.size());
+    const std::string subchart(source.substr(0, source.find('/')));
+    own = &ValueAt(*own, {subchart.c_str()});
+    path += (path.empty() ? "" : ".") + subchart;
+  }
+  std::vector<std::string> found;
+  FindValues(*own, path, name, found);
+  if (found.empty() && !path.empty()) found.push_back(path + ".*");
+  return found;
 }
 
 std::string LastMember(const std::string& field) {
@@ -291,7 +318,7 @@ std::string Told(const std::vector<Outcome>& outcomes, const Json& values, const
     for (const Violation& one : outcome.left) {
       ++left;
       std::vector<std::string> paths;
-      if (!one.field.empty()) FindValues(values, "", LastMember(one.field), paths);
+      if (!one.field.empty()) paths = ValuesOfTemplate(values, outcome.source, LastMember(one.field));
       decisions +=
           Wrapped("  " + (one.rule.empty() ? "" : Painted(Ink::kBad, one.rule, page.color) + " "),
                   Printable(Where(outcome) + ": " + (one.field.empty() ? "" : one.field + ": ") + one.message +

@@ -165,6 +165,12 @@ Unreadable WithHint(Unreadable unreadable, std::string_view text) {
   return unreadable;
 }
 
+// To YAML these end a line, and so a comment: something may follow.
+bool HasInnerBreak(std::string_view line) {
+  return line.contains('\r') || line.contains("\xC2\x85") || line.contains("\xE2\x80\xA8") ||
+         line.contains("\xE2\x80\xA9");
+}
+
 // {"a": … or {}, which is hardly meant as YAML.
 bool LooksLikeJson(std::string_view text) {
   const auto second = text.find_first_not_of(kBlank, 1);
@@ -175,6 +181,7 @@ bool LooksLikeJson(std::string_view text) {
 
 void NormalizeText(std::string& content) {
   content = ToUtf8(std::move(content));
+  if (!content.contains('\n')) std::ranges::replace(content, '\r', '\n');
   const auto first = content.find("\r\n");
   if (first == content.npos) return;
   std::size_t to = first;
@@ -223,7 +230,7 @@ std::vector<DocumentText> SplitDocuments(std::string_view content) {
       end_document(at);
       begin = next;
       begin_line = line_number + 1;
-    } else if (const Content of = ContentOf(line); of == Content::kSomething) {
+    } else if (const Content of = ContentOf(line); of == Content::kSomething || HasInnerBreak(line)) {
       something = true;
     } else if (of == Content::kDirective) {
       (marked || something ? something : directives) = true;  // within a document it is none

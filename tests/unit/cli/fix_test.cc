@@ -293,5 +293,19 @@ TEST_F(FixTest, FilesOfSeveralFormsBecomeOneStream) {
   ExpectDone(fixed);
 }
 
+TEST_F(FixTest, ASubchartHasItsOwnValues) {
+  arguments_.values_file = dir_.Write("values.yaml", "server: {hostNetwork: false}\nweb: {hostNetwork: true}\n");
+  std::string manifest = Deployment("nginx:1", "      hostNetwork: true\n");
+  manifest.insert(manifest.find("web/templates"), "shop/charts/");
+  EXPECT_THAT(Run(manifest).error, HasSubstr("in the values: web.hostNetwork\n"));
+}
+
+TEST_F(FixTest, JsonWithEscapesThatYamlLacks) {
+  const std::string claim =
+      R"({"kind":"PersistentVolumeClaim","apiVersion":"v1","metadata":{"annotations":{"a":"\ud83d\udc68"}}})";
+  for (const std::string& text : {claim, R"({"kind":"List","apiVersion":"v1","items":[)" + claim + "]}"})
+    EXPECT_THAT(Run(text).output, HasSubstr("local-fr"));
+}
+
 }  // namespace
 }  // namespace rempart::cli::fix_test

@@ -275,5 +275,11 @@ TEST(ReadDocument, AnyBytesComeBack) {
   }
 }
 
+TEST(ReadDocument, ACommentEndsAtACarriageReturn) {
+  const std::string pod = "# a\rapiVersion: v1\rkind: Pod\r";
+  EXPECT_THAT(ReadAll(pod + "---\r" + pod).objects, ElementsAre("Pod @2", "Pod @6"));
+  EXPECT_EQ(ReadAll(pod + "\n").objects.size(), 1U);
+}
+
 }  // namespace
 }  // namespace rempart::manifest::manifests_test

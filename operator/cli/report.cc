@@ -117,7 +117,7 @@ class Writer {
     const auto view = kube::ParseOnThread(object.dump());
     const auto region = view ? api::DecodeSovereignRegion(*view) : Fail(Error(view.error()));
     if (!region) return names;
-    const auto selector = kube::LabelSelector::Of(rules::NamespaceSelectorOf(*region, {}));
+    const auto selector = kube::LabelSelector::Of(rules::NamespaceSelectorOf(*region, {{}, "rempart-system"}));
     for (const api::Namespace& ns : facts_.namespaces)
       if (selector && selector->Matches(ns.labels)) names.push_back(ns.meta.key.name);
     return names;

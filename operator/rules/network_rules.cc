@@ -287,11 +287,16 @@ void AddEntryRules(const api::SovereignRegion& region, Table& table) {
 void AddBalancerPathRule(const api::SovereignRegion& region, const RuleContext& context, Table& table) {
   if (!region.rules.network || region.rules.network->load_balancer_classes.empty()) return;
   if (!context.other_regions && !context.other_balancers) return;  // nodes outside are taken out of load balancing
+  // Others bring this rule about, so it does not freeze a Service that was there before. The audit reports that one.
+  const auto same = [](std::string_view field) {
+    return Object()["spec"][field].AsText() == OldObject()["spec"][field].AsText();
+  };
+  const Bool as_before = Request()["operation"].AsText() == "UPDATE" && same("type") && same("externalTrafficPolicy");
   table.push_back(
       {.id = "RP-531",
        .gate = Gate::kServices,
        .subjects = {{{"spec", "externalTrafficPolicy"}}},
-       .holds = Object()["spec"]["type"].AsText() != "LoadBalancer" || It().AsText() == "Local",
+       .holds = Object()["spec"]["type"].AsText() != "LoadBalancer" || It().AsText() == "Local" || as_before,
        .shown = Literal("Cluster"),
        .wrong = {"lets traffic pass through nodes outside the region, which others' load balancers need",
                  "laisse passer le trafic par des nœuds hors de la région, dont d'autres répartiteurs ont besoin"},

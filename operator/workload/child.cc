@@ -264,8 +264,10 @@ Result<std::string> RenderChild(const api::TenantWorkload& workload, PodTemplate
                      resource.ApiVersion(), resource.kind, *spec);
 }
 
-std::string OnlyCreate(std::string_view rendered) {
-  return fmt::format(R"({}"resourceVersion":"{}",{})", kMetadataFirst, kube::kOnlyCreate,
+std::string OnlyCreate(std::string_view rendered) { return AtVersion(rendered, kube::kOnlyCreate); }
+
+std::string AtVersion(std::string_view rendered, std::string_view version) {
+  return fmt::format(R"({}"resourceVersion":"{}",{})", kMetadataFirst, version,
                      rendered.substr(std::min(rendered.size(), kMetadataFirst.size())));
 }
 

@@ -31,6 +31,8 @@ Result<std::string> RenderChild(const api::TenantWorkload& workload, PodTemplate
                                 const api::SovereignRegion& region, const ChildTerms& terms = {});
 // What RenderChild gave, to be applied only where there is no such object yet (kube::kOnlyCreate).
 std::string OnlyCreate(std::string_view rendered);
+// The same, to be applied only to this resourceVersion.
+std::string AtVersion(std::string_view rendered, std::string_view version);
 // What RenderChild gave for a workload that leaves replicas out, with so many.
 std::string WithReplicas(std::string rendered, std::int32_t replicas);
 // The number in the name of a StatefulSet's first pod.

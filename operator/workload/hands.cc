@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <set>
 #include <string_view>
 #include <vector>
@@ -133,14 +134,17 @@ bool Owns(const Json* fields, std::span<const Step> path) {
   return fields != nullptr;
 }
 
+bool IsOurApply(const Json& entry) {
+  return TextAt(&entry, "manager") == kube::kFieldManager && TextAt(&entry, "operation") == "Apply";
+}
+
 // Who had set it last; "" where nobody says so, as of a field that was taken out.
 std::string SetBy(const Json& object, const std::vector<Step>& path) {
   const Json* entries = Member(Member(object, "metadata"), "managedFields");
   if (!entries || !entries->is_array()) return {};
   std::string manager, time;
   for (const auto& entry : *entries) {
-    const bool ours = TextAt(&entry, "manager") == kube::kFieldManager && TextAt(&entry, "operation") == "Apply";
-    if (ours || !Owns(Member(entry, "fieldsV1"), path) || TextAt(&entry, "time") < time) continue;
+    if (IsOurApply(entry) || !Owns(Member(entry, "fieldsV1"), path) || TextAt(&entry, "time") < time) continue;
     manager = TextAt(&entry, "manager");
     time = TextAt(&entry, "time");
   }
@@ -178,6 +182,23 @@ std::string PutBack(const Json& before, const Json& after, api::Language languag
     if (!who.empty()) text += api::Say(language, " (set by {})", " (posé par {})", who);
   }
   return text;
+}
+
+kube::LeftToOthers LeftAfterRestore(api::ChildKind kind, std::string_view applied) {
+  Json ours;
+  const Json object = ParseJson(applied).value_or(Json());
+  if (const Json* entries = Member(Member(object, "metadata"), "managedFields"))
+    for (const Json& entry : *entries)
+      if (IsOurApply(entry)) ours = entry.value("fieldsV1", Json());
+  return [kind, ours = std::make_shared<const Json>(std::move(ours))](Path path) {
+    const Json* declared = ours.get();
+    bool left = false;
+    for (std::size_t depth = 1; depth <= path.size(); ++depth) {
+      declared = Member(declared, path[depth - 1]);
+      left = left || IsLeftToOthers(kind, path.first(depth));
+    }
+    return StaysAtAdoption(path) || (left && !declared);
+  };
 }
 
 }  // namespace rempart::workload

@@ -4,10 +4,12 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "operator/api/language.h"
 #include "operator/api/tenant_workload.h"
 #include "src/base/json.h"
+#include "src/kube/apply.h"
 
 namespace rempart::workload {
 
@@ -24,5 +26,9 @@ bool StaysAtAdoption(std::span<const std::string> path);
 // What differs between a child as somebody left it and as it is after our apply, as people name fields, and who had set
 // it where managed fields tell: "spec.replicas (set by kubectl)". At most a few; "" for nothing.
 std::string PutBack(const Json& before, const Json& after, api::Language language);
+
+// What stays with others when a child of a backup is taken back. Who restored it owns all its fields: those that the
+// workload declares are not left to them, or it could never take one out. `applied`: the answer to our apply.
+kube::LeftToOthers LeftAfterRestore(api::ChildKind kind, std::string_view applied);
 
 }  // namespace rempart::workload

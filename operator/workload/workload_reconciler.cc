@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <nlohmann/json.hpp>
 
 #include "operator/workload/child.h"
@@ -288,8 +289,12 @@ ApplyOutcome WorkloadReconciler::ApplyChild(const WorkloadObservation& observed,
   const auto before = plan.drifted ? kube::ListOne(api_, resource, workload.meta.key, context.stop())
                                    : Result<Json>(Fail(Error::NotFound("not looked for")));
 
+  // A count that was only read from the child must not undo what an autoscaler has set since.
+  const bool repeats_count = !creating && workload.replicas_left_out && observed.child->wanted_by_us;
   const auto apply = [&] {
-    return api_.Patch(resource, workload.meta.key, kube::PatchType::kApply, body, !creating, context.stop());
+    return api_.Patch(resource, workload.meta.key, kube::PatchType::kApply,
+                      repeats_count ? AtVersion(body, std::to_string(VersionOf(observed.child))) : body, !creating,
+                      context.stop());
   };
   auto reply = apply();
   if (!reply && reply.error().kind == ErrorKind::kInvalid && !creating && workload.kind == api::ChildKind::kJob) {
@@ -301,11 +306,9 @@ ApplyOutcome WorkloadReconciler::ApplyChild(const WorkloadObservation& observed,
     }
   }
   if (reply && !creating) {
-    const auto left = [&](std::span<const std::string> path) {
-      // What a backup brings back has what others had set on it.
-      const bool stranger = plan.action == ChildPlan::Do::kAdopt && !observed.child->labelled;
-      return stranger ? StaysAtAdoption(path) : IsLeftToOthers(workload.kind, path);
-    };
+    kube::LeftToOthers left = std::bind_front(IsLeftToOthers, workload.kind);
+    if (plan.action == ChildPlan::Do::kAdopt)
+      left = observed.child->labelled ? LeftAfterRestore(workload.kind, reply->body) : StaysAtAdoption;
     reply = TakeBack(api_, resource, workload.meta.key, body, left, std::move(*reply), context.stop());
   }
   if (!reply) {

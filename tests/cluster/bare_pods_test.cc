@@ -225,6 +225,13 @@ TEST_F(BarePodsTest, LoadBalancersLeaveOutNodesAbroadUnlessOthersHaveSome) {
   };
   EXPECT_TRUE(excluded(true));
   EXPECT_TRUE(AwaitNodeLabel(NodeName("a"), api::kExcludeFromBalancers, ""));
+  Json own = rules::probe::Service();
+  own["metadata"]["namespace"] = ns_;
+  own["spec"].update(
+      {{"type", "LoadBalancer"}, {"loadBalancerClass", Stored().rules.network->load_balancer_classes.at(0)}});
+  Json earlier = own;
+  earlier["metadata"]["name"] = "earlier";
+  ASSERT_TRUE(AwaitServer([&] { return cluster().Create(earlier).has_value(); }));
   const std::string others = ns_ + "-others";
   ASSERT_TRUE(cluster().Create(MakeNamespace(others)));
   ASSERT_TRUE(cluster().Create({{"apiVersion", "v1"},
@@ -232,11 +239,10 @@ TEST_F(BarePodsTest, LoadBalancersLeaveOutNodesAbroadUnlessOthersHaveSome) {
                                 {"metadata", {{"name", "shop"}, {"namespace", others}}},
                                 {"spec", {{"type", "LoadBalancer"}, {"ports", Json::array({{{"port", 80}}})}}}}));
   EXPECT_TRUE(excluded(false)) << "they need it";
-  Json own = rules::probe::Service();
-  own["metadata"]["namespace"] = ns_;
-  own["spec"].update(
-      {{"type", "LoadBalancer"}, {"loadBalancerClass", Stored().rules.network->load_balancer_classes.at(0)}});
   EXPECT_TRUE(AwaitServer([&] { return RulesNamed(DryRun(rules::probe::kServices, own)).contains("RP-531"); }));
+  EXPECT_TRUE(
+      cluster().MergePatch(rules::probe::kServices, {ns_, "earlier"}, {{"metadata", {{"annotations", {{"a", "b"}}}}}}));
+  EXPECT_TRUE(cluster().Delete(rules::probe::kServices, {ns_, "earlier"}));
   own["spec"]["externalTrafficPolicy"] = "Local";
   EXPECT_TRUE(DryRun(rules::probe::kServices, own));
   (void)cluster().Delete(api::kNamespaces, {"", others});

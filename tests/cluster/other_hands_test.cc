@@ -262,7 +262,9 @@ TEST_F(OtherHandsTest, AStatefulSetThatOthersScaledKeepsItsPodsWhenItIsMadeAnew)
 }
 
 TEST_F(OtherHandsTest, AChildThatIsTakenBackStaysSuspended) {
-  const Json workload = WorkloadOf("nightly", "cronJob", {{"schedule", "0 0 1 1 *"}});
+  Json workload = WorkloadOf("nightly", "cronJob", {{"schedule", "0 0 1 1 *"}});
+  Json& container = workload["spec"]["template"]["spec"]["containers"][0];
+  container["env"] = Json::array({{{"name", "DECLARED"}, {"value", "1"}}});
   Create(workload);
   ASSERT_TRUE(AwaitWorkload("nightly", "Ready", "True").is_object());
   ASSERT_TRUE(cluster().MergePatch(api::kCronJobs, {ns_, "nightly"}, {{"spec", {{"suspend", true}}}}));
@@ -277,6 +279,11 @@ TEST_F(OtherHandsTest, AChildThatIsTakenBackStaysSuspended) {
   ASSERT_TRUE(cluster().Await(api::kWorkloads, {ns_, "nightly"},
                               [](const Json& w) { return w.contains(Json::json_pointer("/status/child/applied")); }));
   EXPECT_EQ(cluster().Get(api::kCronJobs, {ns_, "nightly"}).value()["spec"]["suspend"], true);
+  container.erase("env");
+  ASSERT_TRUE(cluster().MergePatch(api::kWorkloads, {ns_, "nightly"}, {{"spec", workload["spec"]}}));
+  EXPECT_TRUE(cluster().Await(api::kCronJobs, {ns_, "nightly"}, [](const Json& it) {
+    return !it["spec"].dump().contains("DECLARED");
+  })) << "what the workload declared is not the restorer's";
 }
 
 }  // namespace

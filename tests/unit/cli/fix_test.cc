@@ -307,5 +307,14 @@ TEST_F(FixTest, JsonWithEscapesThatYamlLacks) {
     EXPECT_THAT(Run(text).output, HasSubstr("local-fr"));
 }
 
+TEST_F(FixTest, ABalancerKeepsOffNodesThatOthersNeed) {
+  world_.check.context.rules.other_balancers = true;
+  const std::string fixed =
+      Run("apiVersion: v1\nkind: Service\nmetadata: {name: web}\nspec: {type: LoadBalancer, selector: {app: web}}\n")
+          .output;
+  EXPECT_THAT(fixed, HasSubstr("externalTrafficPolicy: Local"));
+  ExpectDone(fixed);
+}
+
 }  // namespace
 }  // namespace rempart::cli::fix_test

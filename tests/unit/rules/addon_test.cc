@@ -1,5 +1,6 @@
 // What add-ons do that a Service, an Ingress or a NetworkPolicy does too: RP-409, RP-410, RP-519 to RP-529.
 #include <gtest/gtest.h>
+#include <algorithm>
 
 #include "operator/rules/judge.h"
 #include "tests/unit/rules/builders.h"
@@ -256,6 +257,15 @@ TEST(Addons, NamesOfAnIngressWithAndWithoutClasses) {
   region.rules.network->ingress_classes.reset();
   EXPECT_EQ(Found(Gate::kIngresses, ingress, region),
             "RP-530 metadata.annotations.external-dns.kubernetes.io/target-from");
+}
+
+TEST(Balancers, KeepToTheirNodesWhereOthersNeedThoseOutside) {
+  const auto asked = [](const RuleContext& context) {
+    return std::ranges::count(RulesOf(test::Region(), context), "RP-531", &Rule::id);
+  };
+  EXPECT_EQ(asked({}), 0);
+  EXPECT_EQ(asked({.other_regions = true}), 1);
+  EXPECT_EQ(asked({.other_balancers = true}), 1);
 }
 
 }  // namespace

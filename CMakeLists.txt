@@ -75,6 +75,8 @@ endfunction()
 # private to a source needs a name that no other source of its folder has, and each file of tests has a namespace of its own.
 function(compile_together target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${REMPART_UNITY} UNITY_BUILD_BATCH_SIZE 12)
+  # CMake includes them by their whole paths, which must not get into the programs.
+  target_compile_options(${target} PRIVATE -fmacro-prefix-map=${CMAKE_SOURCE_DIR}=..)
   # GCC takes an included source for a header, where a member of a private type would be a fault.
   target_compile_options(${target} PRIVATE $<$<AND:$<BOOL:${REMPART_UNITY}>,$<CXX_COMPILER_ID:GNU>>:-Wno-subobject-linkage>)
 endfunction()

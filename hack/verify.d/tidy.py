@@ -22,7 +22,9 @@ from pathlib import Path
 from new_code import BASE, ROOT, all_files, has_base, new_code
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
-PRECOMPILED = re.compile(r" -fpch-preprocess| -Winvalid-pch| -Wno-subobject-linkage| -include \S+/cmake_pch\.hxx")
+PRECOMPILED = re.compile(
+    r" -fpch-preprocess| -Winvalid-pch| -Wno-subobject-linkage| -fmacro-prefix-map=\S+| -include \S+/cmake_pch\.hxx"
+)
 MONTH = 30 * 86400
 
 

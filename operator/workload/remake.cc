@@ -84,15 +84,20 @@ std::string StatefulSetAnew(const api::TenantWorkload& workload, const Remake& r
   return text;
 }
 
-std::string KeepTheSelector(const api::TenantWorkload& workload, api::Language language) {
+// The template gets back the labels that the selector asks for. The server has checked them: they hold no quote.
+std::string KeepTheSelector(const api::TenantWorkload& workload, const Remake& remake, api::Language language) {
+  Json patch;
+  patch["spec"][std::string(ChildField(workload.kind))]["selector"] = nullptr;
+  const Json kept = ParseJson(remake.kept_selector).value_or(Json());
+  if (const Json* labels = Member(kept, "matchLabels")) patch["spec"]["template"]["metadata"]["labels"] = *labels;
   return Say(language,
              "Its selector stays as long as it exists: take spec.{0}.selector out of the workload, and it goes on with "
-             "its own and loses no pod (kubectl patch tenantworkload {1} -n {2} --type=merge -p "
-             "'{{\"spec\":{{\"{0}\":{{\"selector\":null}}}}}}'), or create a workload of another name",
+             "its own and loses no pod (kubectl patch tenantworkload {1} -n {2} --type=merge -p '{3}'), or create a "
+             "workload of another name",
              "Son sélecteur reste tant qu'il existe : retirez spec.{0}.selector de la charge, et il garde le sien sans "
-             "perdre de pod (kubectl patch tenantworkload {1} -n {2} --type=merge -p "
-             "'{{\"spec\":{{\"{0}\":{{\"selector\":null}}}}}}'), ou créez une charge d'un autre nom",
-             ChildField(workload.kind), workload.meta.key.name, workload.meta.key.ns);
+             "perdre de pod (kubectl patch tenantworkload {1} -n {2} --type=merge -p '{3}'), ou créez une charge d'un "
+             "autre nom",
+             ChildField(workload.kind), workload.meta.key.name, workload.meta.key.ns, Compact(patch));
 }
 
 }  // namespace
@@ -130,12 +135,12 @@ Remake CompareStatefulSets(const Json& present, const Json& wanted) {
 
 std::string HowToRemake(const api::TenantWorkload& workload, const Remake& remake, api::Language language) {
   if (workload.kind == api::ChildKind::kStatefulSet)
-    return remake.selector ? KeepTheSelector(workload, language) : StatefulSetAnew(workload, remake, language);
+    return remake.selector ? KeepTheSelector(workload, remake, language) : StatefulSetAnew(workload, remake, language);
   const std::string& name = workload.meta.key.name;
   // Of a Deployment or DaemonSet only the selector is immutable.
   const bool selector_alone =
       workload.kind == api::ChildKind::kDeployment || workload.kind == api::ChildKind::kDaemonSet;
-  if (selector_alone) return KeepTheSelector(workload, language);
+  if (selector_alone) return KeepTheSelector(workload, remake, language);
   const std::string_view plural = api::ResourceOf(workload.kind).plural;  // kubectl takes it as well as the singular
   return Say(language, "Delete it with its pods (kubectl delete {} {} -n {}); it is made anew from the workload",
              "Supprimez-le avec ses pods (kubectl delete {} {} -n {}) ; il sera refait d'après la charge",

@@ -26,6 +26,7 @@ struct Remake {
   std::map<std::string, std::string> sizes{};
   std::optional<std::int32_t> replicas{};  // that it has now, whoever scaled it
   bool rolls = true;                       // a restart replaces all its pods
+  std::string kept_selector{};             // of any kind: api::Child::selector
 };
 // `present`: as the server has it; `wanted`: as it is applied.
 Remake CompareStatefulSets(const Json& present, const Json& wanted);
@@ -33,8 +34,7 @@ Remake CompareStatefulSets(const Json& present, const Json& wanted);
 // Whether it can stand in a command that somebody copies into a shell: a quantity, a name.
 bool IsPlainWord(std::string_view text);
 
-// Sentences with the commands, each in parentheses, in the order in which they are to be run. `remake`: of a
-// StatefulSet; else not looked at.
+// Sentences with the commands, each in parentheses, in the order in which they are to be run.
 std::string HowToRemake(const api::TenantWorkload& workload, const Remake& remake, api::Language language);
 
 }  // namespace rempart::workload

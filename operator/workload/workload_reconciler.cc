@@ -335,6 +335,7 @@ ApplyOutcome WorkloadReconciler::TryChild(const WorkloadObservation& observed, c
   const auto hold_off = HoldOff(outcome);
   if (hold_off == Duration::max() && observed.workload->kind == api::ChildKind::kStatefulSet)
     outcome.remake = RemakeOf(observed.workload->meta.key, plan.desired, context.stop());
+  if (hold_off && observed.child) outcome.remake.kept_selector = observed.child->selector;
   memory.refused_attempt = hold_off ? plan.attempt : "";
   memory.refused = hold_off ? outcome : ApplyOutcome{};
   memory.until = !hold_off ? MonoTime{} : *hold_off == Duration::max() ? MonoTime::max() : now + *hold_off;

@@ -108,11 +108,11 @@ TEST_P(GateWithoutOperator, RefusesMendsAndLetsIn) {
   };
   Json another_image = PlainPod()["containers"];
   another_image[0]["image"] = "docker.io/library/nginx:1";
-  std::map<std::string, Json> refused = {
-      {"RP-101", pod_with({{"nodeName", foreign}})},
-      {"RP-104", pod_with({{"tolerations", Json::array({{{"operator", "Exists"}}})}})},
-      {"RP-301", pod_with({{"containers", another_image}})}};
-  if (!GetParam().taint)
+  std::map<std::string, Json> refused = {{"RP-101", pod_with({{"nodeName", foreign}})},
+                                         {"RP-301", pod_with({{"containers", another_image}})}};
+  if (GetParam().taint)  // a pod that the selector holds may tolerate what it likes
+    refused["RP-104"] = pod_with({{"tolerations", Json::array({{{"operator", "Exists"}}})}});
+  else
     refused["RP-103"] = pod_with({{"nodeSelector", {{std::string(api::kNodeRegionLabel), "elsewhere"}}}});
   const Json new_namespace = MakeNamespace(region.ns() + "-new", region.id());
 

@@ -4,7 +4,6 @@
 #include <map>
 #include <mutex>
 #include <regex>
-#include <sstream>
 
 #include "tests/faults/own_region.h"
 #include "tests/support/events.h"
@@ -109,19 +108,16 @@ TEST_P(Immutable, IsSaidOnceAndHelpedByWhatItSays) {
 
   // The user does what it says, to the letter.
   std::smatch command;
-  ASSERT_TRUE(std::regex_search(says, command, std::regex(R"(\((kubectl delete [^,)]+)(?:, with (--[a-z=]+))?)")))
-      << says;
-  std::istringstream words(command[1].str() + " " + command[2].str());
-  std::vector<std::string> argv;
-  for (std::string word; words >> word;) argv.push_back(word);
+  ASSERT_TRUE(std::regex_search(says, command, std::regex(R"(\((kubectl (delete|patch) [^()]+)\))"))) << says;
+  const bool anew = command[2] == "delete";  // else the workload is put back to what its child has
   const auto old_uid = stalled->value(Json::json_pointer("/status/child/uid"), "");
-  const auto done = RunCommand(argv, cluster.kubeconfig());
+  const auto done = RunCommand({"sh", "-c", command[1].str()}, cluster.kubeconfig());
   ASSERT_EQ(done.code, 0) << done.output;
   EXPECT_TRUE(cluster.Await(api::kWorkloads, key, [&](const Json& w) {
     return HasCondition(w, "Ready", "True") && HasCondition(w, "Stalled", "False") &&
-           w.value(Json::json_pointer("/status/child/uid"), "") != old_uid;
+           (w.value(Json::json_pointer("/status/child/uid"), "") != old_uid) == anew;
   })) << op->Output();
-  EXPECT_EQ(counts.Of(child), applied + 3) << "made anew with one write";
+  EXPECT_EQ(counts.Of(child), applied + (anew ? 3 : 2)) << "made anew with one write, or left as it is";
   op->Signal(SIGTERM);
   EXPECT_EQ(op->Wait(30s), 0);
 }

@@ -14,6 +14,7 @@
 
 #include "operator/cli/check.h"
 #include "operator/cli/fix.h"
+#include "operator/cli/fix_summary.h"
 #include "operator/cli/judged_objects.h"
 #include "operator/cli/jurisdiction.h"
 #include "operator/cli/known_kinds.h"
@@ -31,22 +32,14 @@ namespace rempart::cli {
 namespace {
 
 constexpr std::size_t kMaxLockFile = 4 * 1024 * 1024, kMaxValues = 4 * 1024 * 1024;
-constexpr std::size_t kNoteBytes = 300;
 constexpr std::size_t kFixPartsAtOnce = 4;
-
-// What became of one object.
-struct Outcome {
-  std::string label, source;  // "Deployment acme/web"; the chart's template
-  std::vector<FixChange> changes;
-  std::vector<Violation> left;
-};
 
 // One document, and its text as it will be written.
 struct FixPart {
   std::size_t file = 0, begin = 0, size = 0;  // in the file's normalized text
   manifest::DocumentText text;
   std::optional<std::string> written;  // none: as it was
-  std::vector<Outcome> outcomes;
+  std::vector<FixOutcome> outcomes;
   std::vector<std::string> problems;  // with their line
   // For InboundTraffic: namespace, whether the manifest says it itself, and the object.
   struct Traffic {
@@ -89,7 +82,7 @@ class Run {
     manifest::Manifests manifests = manifest::ReadDocument(part.text);
     for (const auto& problem : manifests.problems)
       part.problems.push_back(fmt::format("{}: {}", problem.line, problem.message));
-    const std::string source = Printable(TemplateOf(part.text.text), kNoteBytes);
+    const std::string source = Printable(TemplateOf(part.text.text), kFixNoteBytes);
     std::vector<std::pair<std::string, Json>> mended;  // by their place in the document
     bool several = false;
     for (manifest::Manifest& manifest : manifests.objects) {
@@ -184,7 +177,7 @@ bool IsJson(const File& file) {
 
 // Policies for those whom the default-deny would cut off, one a Service, behind the file that asks for them.
 void AddPolicies(std::vector<FixPart>& parts, const Jurisdiction& regions, bool in_place, std::vector<File>& files,
-                 std::vector<Outcome>& outcomes) {
+                 std::vector<FixOutcome>& outcomes) {
   InboundTraffic traffic;
   std::vector<std::pair<std::size_t, bool>> objects;    // the file, and whether the namespace is written
   std::set<std::pair<std::string, std::string>> taken;  // policies' namespaces and names
@@ -211,7 +204,7 @@ void AddPolicies(std::vector<FixPart>& parts, const Jurisdiction& regions, bool 
   for (const auto& [service, cut] : by_service) {
     const auto& [file, states_namespace] = objects[cut.object];
     const auto policy = PolicyFor(cut, states_namespace);
-    Outcome outcome{"NetworkPolicy " + cut.ns + "/" + cut.service + "-inbound", "", {}, {}};
+    FixOutcome outcome{"NetworkPolicy " + cut.ns + "/" + cut.service + "-inbound", "", {}, {}};
     if (policy.is_null()) {
       outcome.label = cut.what;
       outcome.left.push_back({"", "",
@@ -260,80 +253,6 @@ std::string TextOf(const File& file, const std::vector<FixPart>& parts, std::siz
   return with_returns;
 }
 
-// Paths in a chart's values whose last member has this name: "controller.hostNetwork".
-void FindValues(const Json& values, const std::string& path, const std::string& name, std::vector<std::string>& found) {
-  if (!values.is_object() || found.size() >= 3) return;
-  for (const auto& [key, value] : values.items()) {
-    const std::string below = path.empty() ? key : path + "." + key;
-    if (key == name) found.push_back(below);
-    FindValues(value, below, name, found);
-  }
-}
-
-// A subchart's template ("shop/charts/redis/templates/a.yaml") reads only the values under that subchart's name.
-std::vector<std::string> ValuesOfTemplate(const Json& values, std::string_view source, const std::string& name) {
-  constexpr std::string_view kSubchart = "/charts/";
-  const Json* own = &values;
-  std::string path;
-  for (std::size_t at = 0; (at = source.find(kSubchart)) != source.npos;) {
-    source.remove_prefix(at + kSubchart.size());
-    const std::string subchart(source.substr(0, source.find('/')));
-    own = &ValueAt(*own, {subchart.c_str()});
-    path += (path.empty() ? "" : ".") + subchart;
-  }
-  std::vector<std::string> found;
-  FindValues(*own, path, name, found);
-  if (found.empty() && !path.empty()) found.push_back(path + ".*");
-  return found;
-}
-
-std::string LastMember(const std::string& field) {
-  std::string_view name = field;
-  if (name.ends_with(']')) name = name.substr(0, name.rfind('['));
-  const auto dot = name.rfind('.');
-  return std::string(dot == name.npos ? name : name.substr(dot + 1));
-}
-
-std::string Where(const Outcome& outcome) {
-  return outcome.label + (outcome.source.empty() ? "" : " (" + outcome.source + ")");
-}
-
-// What was done is told by its kind, since a chart has the same many times; what is left, one by one.
-std::string Told(const std::vector<Outcome>& outcomes, const Json& values, const Page& page) {
-  struct Kind {
-    std::size_t count = 0;
-    std::string first;
-  };
-  std::map<std::string, Kind> kinds;
-  std::size_t changed = 0, left = 0;
-  std::string decisions;
-  for (const Outcome& outcome : outcomes) {
-    changed += outcome.changes.empty() ? 0 : 1;
-    for (const FixChange& change : outcome.changes) {
-      Kind& kind = kinds[change.field.empty() ? "NetworkPolicy" : LastMember(change.field)];
-      if (kind.count++ > 0) continue;
-      kind.first = (change.from.empty() ? "" : change.from + " -> ") + (change.to.empty() ? "taken out" : change.to) +
-                   " in " + Where(outcome);
-    }
-    for (const Violation& one : outcome.left) {
-      ++left;
-      std::vector<std::string> paths;
-      if (!one.field.empty()) paths = ValuesOfTemplate(values, outcome.source, LastMember(one.field));
-      decisions +=
-          Wrapped("  " + (one.rule.empty() ? "" : Painted(Ink::kBad, one.rule, page.color) + " "),
-                  Printable(Where(outcome) + ": " + (one.field.empty() ? "" : one.field + ": ") + one.message +
-                                (paths.empty() ? "" : fmt::format("; in the values: {}", fmt::join(paths, ", "))),
-                            2000),
-                  4, page.width);
-    }
-  }
-  std::string text = changed == 0 ? "nothing to change\n" : fmt::format("changed {} objects:\n", changed);
-  for (const auto& [name, kind] : kinds)
-    text += Wrapped(fmt::format("  {} {}: ", kind.count, name), Printable(kind.first, kNoteBytes), 4, page.width);
-  if (left > 0) text += fmt::format("for a person to decide: {}\n", left) + decisions;
-  return text;
-}
-
 Result<Json> ReadValues(const std::string& file) {
   if (file.empty()) return Json();
   const auto content = ReadFile(file, kMaxValues);
@@ -365,8 +284,8 @@ CLI::App* AddFixCommand(CLI::App& app, FixArguments& arguments) {
       "needs; all else stays as it is. Says on standard error what it changed, and what only a person can decide.\n"
       "Exit status: 0 written, 1 with --strict where something is left to a person, 2 some input could not be judged.\n"
       "\n"
-      "  helm template web chart -n acme | kubectl rempart fix -n acme --lock images.yaml - | kubectl apply -n acme -f "
-      "-\n"
+      "  helm template web chart -n acme | kubectl rempart fix -n acme --lock images.yaml - > fixed.yaml &&\n"
+      "    kubectl apply -n acme -f fixed.yaml\n"
       "  kubectl rempart fix --region france.yaml --in-place manifests/\n"
       "  helm install web chart -n acme --post-renderer kubectl-rempart --post-renderer-args fix \\\n"
       "    --post-renderer-args -nacme");
@@ -441,7 +360,7 @@ CommandResult Fix(const FixArguments& arguments, const FixWorld& world) {
   Run run(**regions, images);
   run.Expect(parts);
   MendAll(parts, run);
-  std::vector<Outcome> outcomes;
+  std::vector<FixOutcome> outcomes;
   for (FixPart& part : parts) {
     for (const std::string& problem : part.problems) {
       const std::string& name = files[part.file].name;
@@ -469,12 +388,12 @@ CommandResult Fix(const FixArguments& arguments, const FixWorld& world) {
     if (const auto written = world.write(arguments.new_lock_file, images.Lock()); !written)
       return Unusable(written.error().message);
   }
-  result.error += Told(outcomes, *values, world.check.page);
+  result.error += FixSummary(outcomes, *values, world.check.page);
   for (const std::string& ns : (*regions)->Unknown()) {
     result.error += "error: namespace " + ns + ": which region it will be in is not known: see kubectl rempart check\n";
     result.exit_code = 2;
   }
-  const auto is_left = [](const Outcome& outcome) { return !outcome.left.empty(); };
+  const auto is_left = [](const FixOutcome& outcome) { return !outcome.left.empty(); };
   if (result.exit_code == 0 && arguments.strict && std::ranges::any_of(outcomes, is_left)) result.exit_code = 1;
   return result;
 }

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/conditions.h"
+#include "src/base/json_members.h"
 #include "src/base/printable.h"
 
 namespace rempart::cli {
@@ -15,11 +16,7 @@ constexpr std::size_t kText = api::kMaxConditionMessage;
 constexpr std::size_t kName = 253;  // of a name
 constexpr std::size_t kZones = 64, kListed = 50, kRules = 100, kObjects = 10;
 
-const Json& MemberOrNull(const Json& of, const char* name) {
-  static const Json kNothing;
-  const auto it = of.is_object() ? of.find(name) : of.end();
-  return of.is_object() && it != of.end() ? *it : kNothing;
-}
+const Json& MemberOrNull(const Json& of, const char* name) { return ValueAt(of, {name}); }
 
 std::string BoundedText(const Json& value, std::size_t max_bytes) {
   return value.is_string() ? Printable(value.get_ref<const std::string&>(), max_bytes) : std::string();

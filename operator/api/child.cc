@@ -10,7 +10,7 @@
 #include "operator/api/observed.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
-#include "src/kube/api.h"
+#include "src/kube/apply.h"
 
 namespace rempart::api {
 
@@ -103,9 +103,7 @@ bool IsOurKey(std::string_view key) { return key.starts_with(kOurPrefix) || key 
 kube::View AppliedByUs(kube::View metadata) {
   kube::View fields;
   metadata["managedFields"].ForEachElement([&](kube::View entry) {
-    if (entry["manager"].Str() == kube::kFieldManager && entry["operation"].Str() == "Apply" &&
-        entry["subresource"].Str().empty())
-      fields = entry["fieldsV1"];
+    if (kube::IsOurApply(entry)) fields = entry["fieldsV1"];
   });
   return fields;
 }

@@ -42,6 +42,7 @@ struct Step {
 };
 
 std::string NameOfItem(const Json& item) {
+  if (Member(item, "whenUnsatisfiable")) return TextAt(&item, "topologyKey") + " " + TextAt(&item, "whenUnsatisfiable");
   for (const char* key : {"name", "uid", "topologyKey"})
     if (std::string name = TextAt(&item, key); !name.empty()) return name;
   return {};
@@ -134,17 +135,13 @@ bool Owns(const Json* fields, std::span<const Step> path) {
   return fields != nullptr;
 }
 
-bool IsOurApply(const Json& entry) {
-  return TextAt(&entry, "manager") == kube::kFieldManager && TextAt(&entry, "operation") == "Apply";
-}
-
 // Who had set it last; "" where nobody says so, as of a field that was taken out.
 std::string SetBy(const Json& object, const std::vector<Step>& path) {
   const Json* entries = Member(Member(object, "metadata"), "managedFields");
   if (!entries || !entries->is_array()) return {};
   std::string manager, time;
   for (const auto& entry : *entries) {
-    if (IsOurApply(entry) || !Owns(Member(entry, "fieldsV1"), path) || TextAt(&entry, "time") < time) continue;
+    if (kube::IsOurApply(entry) || !Owns(Member(entry, "fieldsV1"), path) || TextAt(&entry, "time") < time) continue;
     manager = TextAt(&entry, "manager");
     time = TextAt(&entry, "time");
   }
@@ -189,7 +186,7 @@ kube::LeftToOthers LeftAfterRestore(api::ChildKind kind, std::string_view applie
   const Json object = ParseJson(applied).value_or(Json());
   if (const Json* entries = Member(Member(object, "metadata"), "managedFields"))
     for (const Json& entry : *entries)
-      if (IsOurApply(entry)) ours = entry.value("fieldsV1", Json());
+      if (kube::IsOurApply(entry)) ours = entry.value("fieldsV1", Json());
   return [kind, ours = std::make_shared<const Json>(std::move(ours))](Path path) {
     const Json* declared = ours.get();
     bool left = false;

@@ -11,9 +11,6 @@
 namespace rempart::kube {
 namespace {
 
-bool IsOurs(const Json& entry) {
-  return MemberText(entry, "manager") == kFieldManager && MemberText(entry, "operation") == "Apply";
-}
 bool OfSubresource(const Json& entry) { return !MemberText(entry, "subresource").empty(); }
 
 // In FieldsV1, labels are "f:<key>".
@@ -89,8 +86,7 @@ Result<Json> ReadEntries(View managed_fields) {
 bool AnyOthersOwnGoverned(View object, std::string_view our_labels) {
   bool found = false;
   object["metadata"]["managedFields"].ForEachElement([&](View entry) {
-    const bool ours = entry["manager"].Str() == kFieldManager && entry["operation"].Str() == "Apply";
-    if (found || ours || !entry["subresource"].Str().empty()) return;
+    if (found || IsOurApply(entry) || !entry["subresource"].Str().empty()) return;
     const View fields = entry["fieldsV1"], metadata = fields["f:metadata"];
     found = fields["f:spec"].exists() || metadata["f:ownerReferences"].exists();
     metadata["f:labels"].ForEachMember([&](std::string_view key, View) { found = found || OfOurs(key, our_labels); });
@@ -104,6 +100,16 @@ std::optional<std::uint64_t> ResourceVersionOf(std::string_view object_json) {
   const auto view = ParseOnThread(object_json);
   const auto version = view ? DecodeResourceVersion(*view) : Fail(Error(view.error()));
   return version ? std::optional(*version) : std::nullopt;
+}
+
+bool IsOurApply(View entry) {
+  return entry["manager"].Str() == kFieldManager && entry["operation"].Str() == "Apply" &&
+         entry["subresource"].Str().empty();
+}
+
+bool IsOurApply(const Json& entry) {
+  return MemberText(entry, "manager") == kFieldManager && MemberText(entry, "operation") == "Apply" &&
+         !OfSubresource(entry);
 }
 
 bool OthersOwnGoverned(std::string_view object_json, std::string_view our_labels) {
@@ -121,7 +127,7 @@ Result<Json> TakeOwnershipPatch(std::string_view object_json, std::string_view o
   Json taken = Json::object(), kept = Json::array();
   const Json* ours = nullptr;
   for (const auto& entry : *entries)
-    if (IsOurs(entry) && !OfSubresource(entry)) ours = &entry;
+    if (IsOurApply(entry)) ours = &entry;
   for (const auto& entry : *entries) {
     if (&entry == ours) continue;
     Json rest = entry;

@@ -10,6 +10,7 @@
 
 #include "src/base/json.h"
 #include "src/base/result.h"
+#include "src/kube/decode.h"
 
 namespace rempart::kube {
 
@@ -20,6 +21,10 @@ inline constexpr char kOnlyCreate[] = "1";
 
 // metadata.resourceVersion of an object's JSON; nullopt where it cannot be read.
 std::optional<std::uint64_t> ResourceVersionOf(std::string_view object_json);
+
+// Whether an entry of metadata.managedFields is that of our apply to the object itself.
+bool IsOurApply(View entry);
+bool IsOurApply(const Json& entry);
 
 // Whether a field manager other than ours owns something under spec, owner references, or labels whose keys begin with
 // `our_labels` ("" for none): an edit by hand, an object of somebody else. Entries of subresources (status, scale) are

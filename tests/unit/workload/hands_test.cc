@@ -100,5 +100,13 @@ TEST(PutBack, IsNothingWhereOnlyOthersFieldsDiffer) {
     EXPECT_EQ(PutBack(Parse(odd), Parse(odd), api::Language::kFrench), "") << odd;
 }
 
+TEST(PutBack, TellsTwoConstraintsOfOneKeyApart) {
+  const Json ours = Parse(R"({"spec":{"spread":[{"topologyKey":"zone","whenUnsatisfiable":"DoNotSchedule"},
+                                                {"topologyKey":"zone","whenUnsatisfiable":"ScheduleAnyway"}]}})");
+  Json edited = ours;
+  edited["spec"]["spread"][1]["maxSkew"] = 5;
+  EXPECT_EQ(PutBack(edited, ours, api::Language::kEnglish), "spec.spread[zone ScheduleAnyway].maxSkew");
+}
+
 }  // namespace
 }  // namespace rempart::workload::hands_test

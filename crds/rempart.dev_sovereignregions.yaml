@@ -508,6 +508,15 @@ spec:
                     maxItems: 100
                     type: array
                     x-kubernetes-list-type: set
+                  hosts:
+                    description: Host names that proxies may send to besides Services; *.shop.example stands for all names below shop.example. If given, routes may redirect clients only to these.
+                    items:
+                      maxLength: 253
+                      pattern: ^(\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                      type: string
+                    maxItems: 100
+                    type: array
+                    x-kubernetes-list-type: set
                   ingressAnnotations:
                     description: Keys of annotations that send traffic elsewhere or ask somebody else about it, like nginx.ingress.kubernetes.io/auth-url, and that an Ingress may have all the same, where ingressClasses is given.
                     items:

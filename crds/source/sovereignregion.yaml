@@ -382,6 +382,17 @@ spec:
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: annotation_key}
+                  hosts:
+                    description: >-
+                      Host names that proxies may send to besides Services; *.shop.example stands for all names below
+                      shop.example. If given, routes may redirect clients only to these.
+                    type: array
+                    maxItems: 100
+                    x-kubernetes-list-type: set
+                    items:
+                      type: string
+                      maxLength: 253
+                      pattern: ^(\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                   podNetworks:
                     description: >-
                       Texts that a pod's annotations k8s.v1.cni.cncf.io/networks and v1.multus-cni.io/default-network may have,

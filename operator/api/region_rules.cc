@@ -49,6 +49,11 @@ bool IsRegistry(std::string_view text) {
   return text.size() <= kMaxText && re2::RE2::FullMatch({text.data(), text.size()}, pattern);
 }
 
+bool IsHostOrWildcard(std::string_view text) {
+  static const re2::RE2 pattern(R"((\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?)");
+  return text.size() <= kMaxText && re2::RE2::FullMatch({text.data(), text.size()}, pattern);
+}
+
 bool IsIdentity(std::string_view text) {
   return text.size() <= kMaxText && (text.starts_with("group:") || text.starts_with("user:")) && !text.ends_with(':');
 }
@@ -117,6 +122,7 @@ const TextRule kIdentityRule{IsIdentity, "group:<name> or user:<name>"};
 const TextRule kDigestRule{IsDigest, "a digest: sha256: and 64 hexadecimal digits in lower case"};
 const TextRule kNetworkRule{IsNetwork, "a CIDR range like 10.0.0.0/8 or fd00::/8, without bits beyond its mask"};
 const TextRule kAnnotationRule{IsAnnotation, "the key of an annotation, of at most 317 characters"};
+const TextRule kProxyHostRule{IsHostOrWildcard, "a host name in lower case, like shop.example or *.shop.example"};
 const TextRule kKeyIdRule{IsKeyId, "the id of a key: at most 512 characters of ASCII without spaces"};
 const TextRule kProviderRule{IsProvider, "a provider as External Secrets names it, like vault"};
 const TextRule kAddressRule{IsProviderAddress,
@@ -171,6 +177,7 @@ RegionRules::Network ReadNetwork(const Field& at, SpecReader& reader) {
   if (const Field list = at["ingressClasses"]; list.value.exists()) network.ingress_classes = Names(list, reader);
   if (const Field list = at["gatewayClasses"]; list.value.exists()) network.gateway_classes = Names(list, reader);
   network.ingress_annotations = Names(at["ingressAnnotations"], reader, kAnnotationRule);
+  if (const Field list = at["hosts"]; list.value.exists()) network.hosts = Names(list, reader, kProxyHostRule);
   network.pod_networks = Names(at["podNetworks"], reader, kPodNetworksRule);
   if (const Field list = at["egress"]; list.value.exists()) {
     auto& egress = network.egress.emplace();

@@ -51,6 +51,8 @@ struct RegionRules {
     std::vector<std::string> pod_networks{};         // texts by which pods may ask for networks, with egress
     // Where pods may send to besides their own namespace and the cluster's DNS. Not given: not asked for.
     std::optional<std::vector<Egress>> egress{};
+    // Names that proxies may send to, "*." for all below one. Given: redirects lead to these alone.
+    std::optional<std::vector<std::string>> hosts{};
   };
   // What a store of the External Secrets operator may take secrets from, by the name of its member of spec.provider.
   struct Provider {

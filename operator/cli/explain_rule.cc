@@ -118,6 +118,7 @@ api::SovereignRegion AnyRegion() {
   rules.network = api::RegionRules::Network{};
   rules.network->load_balancer_classes = {"<class>"};
   rules.network->ranges = {"<range>"};
+  rules.network->hosts = std::vector<std::string>{"<host>"};
   rules.network->egress.emplace();
   rules.network->ingress_classes = rules.network->gateway_classes = std::vector<std::string>{"<class>"};
   rules.storage->provisioners = {"<provisioner>"};

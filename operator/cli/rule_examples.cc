@@ -67,6 +67,8 @@ constexpr Example kExamples[] = {
      "spec:\n  endpoints:\n  - {dnsName: shop.example, recordType: A, targets: [ADDRESS]}   # within {range}"},
     {"RP-521", "spec:\n  http:\n  - route: [{destination: {host: web}}]   # a Service"},
     {"RP-531", "spec:\n  type: LoadBalancer\n  externalTrafficPolicy: Local"},
+    {"RP-532", "spec:\n  rules:\n  - filters: [{type: RequestRedirect, requestRedirect: {scheme: https}}]"},
+    {"RP-533", "spec:\n  http:\n  - redirect: {uri: /new}   # or with an authority of spec.network.hosts"},
     {"RP-601", "metadata: {name: {store}}\nspec: {provider: {vault: {server: \"{address}\"}}}"},
     {"RP-602", "spec:\n  secretStoreRef: {name: {store}}"},
     {"RP-603", "parameters: {}   # without a key, or with one of spec.keys.allowedKeys"},
@@ -77,7 +79,7 @@ constexpr Example kExamples[] = {
     {"RP-701", "kubectl label namespace acme rempart.dev/region={region} --overwrite   # by one of: {admins}"},
     {"RP-702", "kubectl edit sovereignregion {region}   # by one of: {admins}"},
     {"RP-703", "kubectl exec POD -- COMMAND   # by one of: {exec}"},
-    {"RP-704", "kubectl debug POD --image IMAGE   # by one of: {exec}"},
+    {"RP-704", "kubectl debug POD --image IMAGE --profile=restricted   # by one of: {exec}"},
     {"RP-705", "metadata:\n  labels: {pod-security.kubernetes.io/enforce: {level}}"},
     {"RP-706",
      "spec:\n  securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}\n  containers:\n  - "

@@ -13,9 +13,6 @@ namespace {
 
 constexpr char kAddonClauses[] = "SecNumCloud 3.2: 12.14.a";
 
-// A host that Istio takes for a Service: one without a dot is of the object's own namespace.
-constexpr char kServiceHost[] = R"(^[^.*]+$|^[^.*]+\.[^.*]+\.svc\.cluster\.local$)";
-
 // Where a name, or an address, may lead.
 class Targets {
  public:
@@ -84,35 +81,8 @@ void AddAddressRule(const Targets& targets, Table& table) {
                    .clauses = kAddonClauses});
 }
 
-// To what else than Services Istio's VirtualService sends, or copies: hosts of others' ServiceEntries.
-void AddDestinationRule(Table& table) {
-  const auto hosts = [](const Item& rule) {
-    return MapEach(rule["route"].AsList(), [](const Item& one) { return one["destination"]["host"].AsText(); }) +
-           MapEach(rule["mirrors"].AsList(), [](const Item& one) { return one["destination"]["host"].AsText(); }) +
-           ListOf({If(rule["mirror"].Present(), rule["mirror"]["host"].AsText(), Literal("none"))});
-  };
-  const auto others = [&](const Item& rule) {
-    return Filter(hosts(rule), [](const Item& host) { return !Matches(host.AsText(), kServiceHost); });
-  };
-  const List rules = It()["http"].AsList() + It()["tcp"].AsList() + It()["tls"].AsList();
-  table.push_back(
-      {.id = "RP-521",
-       .gate = Gate::kAddons,
-       .subjects = {{{"spec"}}},
-       .texts = false,
-       .holds = !IsIstios("VirtualService") || All(rules, [&](const Item& rule) { return IsEmpty(others(rule)); }),
-       .shown = Join(MapEach(Filter(rules, [&](const Item& rule) { return !IsEmpty(others(rule)); }),
-                             [&](const Item& rule) { return Join(others(rule), ", "); }),
-                     ", "),
-       .wrong = {"is a destination that is no Service of the cluster",
-                 "est une destination qui n'est pas un Service de la grappe"},
-       .fix = {"name a Service: <name>, or <name>.<namespace>.svc.cluster.local",
-               "désignez un Service : <nom>, ou <nom>.<espace>.svc.cluster.local"},
-       .clauses = kAddonClauses});
-}
-
 // Istio's Gateway names no class, but the proxies by their labels, in any namespace.
-void AddProxyRule(const std::vector<std::string>& classes, Table& table) {
+void AddIstioGatewayRule(const std::vector<std::string>& classes, Table& table) {
   const Text proxy = It()["istio"].AsText();
   table.push_back({.id = "RP-522",
                    .gate = Gate::kAddons,
@@ -159,6 +129,7 @@ void AddNameRules(const api::RegionRules::Network& network, const Targets& targe
     for (const std::string_view key : kNameTargets) of(key);
     if (of_service)
       for (const std::string_view key : {"service.cilium.io/global", "io.cilium/global-service"}) of(key);
+    if (of_service && network.ingress_classes) of("getambassador.io/config");  // as RP-514 on an Ingress
     if (subjects.empty()) return;
     const Text it = It().AsText();
     table.push_back(
@@ -190,11 +161,8 @@ void AddAddonRules(const api::SovereignRegion& region, Table& table) {
     AddAddressRule(targets, table);
     AddNameRules(network, targets, table);
   }
-  if (!network.allow_external_name) {
-    AddDestinationRule(table);
-    AddOtherClustersRule(table);
-  }
-  if (network.gateway_classes) AddProxyRule(*network.gateway_classes, table);
+  if (!network.allow_external_name) AddOtherClustersRule(table);
+  if (network.gateway_classes) AddIstioGatewayRule(*network.gateway_classes, table);
 }
 
 }  // namespace rempart::rules

@@ -25,12 +25,26 @@ Kind SameAsBefore(Kind kind) {
   kind.same_as_before = true;
   return kind;
 }
-// Of add-ons, for an annotation that external-dns reads of them; the audit does not list them.
+// Of add-ons, for an annotation that external-dns reads of them, or for what proxy_rules.cc does; the audit does not
+// list them.
 void AddNamed(std::vector<Kind>& kinds) {
   const kube::Resource kNamed[] = {
       {"gateway.networking.k8s.io", "v1", "listenersets", "ListenerSet", true},
       {"gateway.networking.x-k8s.io", "v1alpha1", "xlistenersets", "XListenerSet", true},
-      {"getambassador.io", "v2", "hosts", "Host", true},
+      {"getambassador.io", "v3alpha1", "hosts", "Host", true},
+      {"getambassador.io", "v3alpha1", "mappings", "Mapping", true},
+      {"getambassador.io", "v3alpha1", "tcpmappings", "TCPMapping", true},
+      {"getambassador.io", "v3alpha1", "authservices", "AuthService", true},
+      {"getambassador.io", "v3alpha1", "logservices", "LogService", true},
+      {"getambassador.io", "v3alpha1", "ratelimitservices", "RateLimitService", true},
+      {"getambassador.io", "v3alpha1", "tracingservices", "TracingService", true},
+      {"gloo.solo.io", "v1", "proxies", "Proxy", true},
+      {"gloo.solo.io", "v1", "upstreams", "Upstream", true},
+      {"gateway.solo.io", "v1", "routetables", "RouteTable", true},
+      {"gateway.envoyproxy.io", "v1alpha1", "backends", "Backend", true},
+      {"networking.istio.io", "v1", "destinationrules", "DestinationRule", true},
+      {"traefik.io", "v1alpha1", "middlewares", "Middleware", true},
+      {"traefik.containo.us", "v1alpha1", "middlewares", "Middleware", true},
       {"projectcontour.io", "v1", "httpproxies", "HTTPProxy", true},
       {"cis.f5.com", "v1", "virtualservers", "VirtualServer", true},
       {"cis.f5.com", "v1", "transportservers", "TransportServer", true},
@@ -171,8 +185,8 @@ std::vector<Kind> AllKinds() {
       Custom({kGateways, "v1", "httproutes", "HTTPRoute", true}, Gate::kRoutes, "v1beta1"),
       Custom({kGateways, "v1", "grpcroutes", "GRPCRoute", true}, Gate::kRoutes, "v1alpha2"),
       Custom({kGateways, "v1", "tlsroutes", "TLSRoute", true}, Gate::kRoutes, "v1alpha2"),
-      Custom({kGateways, "v1alpha2", "tcproutes", "TCPRoute", true}, Gate::kRoutes),
-      Custom({kGateways, "v1alpha2", "udproutes", "UDPRoute", true}, Gate::kRoutes),
+      Custom({kGateways, "v1", "tcproutes", "TCPRoute", true}, Gate::kRoutes, "v1alpha2"),
+      Custom({kGateways, "v1", "udproutes", "UDPRoute", true}, Gate::kRoutes, "v1alpha2"),
       Custom({kSecrets, "v1", "secretstores", "SecretStore", true}, Gate::kStores, "v1beta1"),
       Custom({kSecrets, "v1", "externalsecrets", "ExternalSecret", true}, Gate::kStores, "v1beta1"),
       Custom({kSecrets, "v1alpha1", "pushsecrets", "PushSecret", true}, Gate::kStores),

@@ -160,6 +160,17 @@ CreatedOr NameLeadsAway(const Region& region, const Json&) {
 CreatedOr SentToAnyHost(const Region&, const Json&) {
   return Created{kVirtualServices, VirtualService("rempart-probe.invalid")};
 }
+CreatedOr RouteRedirects(const Region&, const Json&) {
+  Json route = HttpRoute(Json::object());
+  const Json filter = {{"type", "RequestRedirect"}, {"requestRedirect", {{"hostname", "rempart-probe.invalid"}}}};
+  route["spec"]["rules"][0] = {{"filters", Json::array({filter})}};
+  return Created{kHttpRoutes, std::move(route)};
+}
+CreatedOr AddonRedirects(const Region&, const Json&) {
+  Json service = VirtualService("");
+  service["spec"]["http"][0] = {{"redirect", {{"authority", "rempart-probe.invalid"}}}};
+  return Created{kVirtualServices, std::move(service)};
+}
 CreatedOr UnknownProxy(const Region& region, const Json&) {
   return Created{kIstioGateways, IstioGateway(NoneOf(*region.rules.network->gateway_classes))};
 }
@@ -212,7 +223,8 @@ const std::map<std::string, MakeCreated>& AgainstNetworkRules() {
       {"RP-524", NamedAddon},           {"RP-525", NamedService},
       {"RP-526", NamedGateway},         {"RP-527", NamedPod},
       {"RP-529", OpenedForAll},         {"RP-530", NamedIngress},
-      {"RP-531", BalancerOverAllNodes},
+      {"RP-531", BalancerOverAllNodes}, {"RP-532", RouteRedirects},
+      {"RP-533", AddonRedirects},
   };
   return table;
 }

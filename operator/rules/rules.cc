@@ -85,6 +85,7 @@ std::vector<Rule> RulesOf(const api::SovereignRegion& region, const RuleContext&
   AddEgressRules(region, context, table);
   AddEntryRules(region, table);
   AddAddonRules(region, table);
+  AddProxyRules(region, table);
   AddBalancerPathRule(region, context, table);
   AddKeyRules(region, context, table);
   AddControlRules(region, context, table);

@@ -19,6 +19,7 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
 void AddEntryRules(const api::SovereignRegion& region, Table& table);                                    // RP-510-516
 void AddAddonRules(const api::SovereignRegion& region, Table& table);                                    // RP-520-530
 void AddBalancerPathRule(const api::SovereignRegion& region, const RuleContext& context, Table& table);  // RP-531
+void AddProxyRules(const api::SovereignRegion& region, Table& table);                                    // RP-521,532-3
 void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);          // RP-6xx
 void AddControlRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);      // RP-7xx
 
@@ -41,5 +42,8 @@ Bool IsOneOf(const std::vector<std::string>& identities);  // "user:<name>", "gr
 Bool IsClusterController();                                // of kube-system, as the controller manager's are
 Bool IsControllerManager();  // itself, where its controllers have no accounts of their own
 Bool IsClusterAdmin();       // group system:masters, which RBAC does not hold either
+
+// RP-202 for the creation of a node, see RegistrationPolicyOf.
+Rule RegistrationRule(const api::SovereignRegion& region, const RuleContext& context);
 
 }  // namespace rempart::rules

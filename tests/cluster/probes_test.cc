@@ -66,6 +66,7 @@ TEST_F(ProbesTest, EachIsRefusedByItsRule) {
       {{"network",
         {{"ranges", {"10.0.0.0/8", "fd00::/8"}},
          {"egress", Json::array({{{"cidr", "10.0.0.0/8"}}})},
+         {"hosts", Json::array({"*.shop.example"})},
          {"ingressClasses", Json::array({"nginx-fr"})},
          {"gatewayClasses", Json::array({"envoy-fr"})}}},
        {"storage", {{"provisioners", Json::array({"csi.example"})}, {"snapshotClasses", Json::array({"local-fr"})}}},
@@ -78,7 +79,7 @@ TEST_F(ProbesTest, EachIsRefusedByItsRule) {
   auto table = rules::RulesOf(region, {kOperatorUser});
   std::erase_if(table, [](const auto& rule) { return rule.audit_only; });
   const auto all = rules::ProbesOf(region, table, rules::ParametersOf(region, {NodeName("a")}, {}, {ns_}), sender_);
-  EXPECT_EQ(table.size(), 61u);
+  EXPECT_EQ(table.size(), 63u);
   EXPECT_EQ(all.probes.size(), table.size() + 20) << "of 22 gates, all but those that let only the listed pass";
   for (const auto& probe : all.probes) {
     EXPECT_TRUE(probe.unsent.empty() || probe.rule == "RP-704") << probe.rule << ": " << probe.unsent;
@@ -136,6 +137,7 @@ class MutantTest : public ProbesTest {
     region.locations = {{"fr-par", {"fr-par-1"}, "FR", ""}};
     asked.storage = {{"class-" + Lower(rule)}, {"csi.example"}, {}, std::vector<std::string>{"local-fr"}};
     asked.network = {false, {"metal.example/fr"}, {"10.0.0.0/8"}};
+    asked.network->hosts.emplace();
     asked.network->egress.emplace();
     asked.network->ingress_classes = std::vector<std::string>{"nginx-fr"};
     asked.network->gateway_classes = std::vector<std::string>{"envoy-fr"};
@@ -209,7 +211,7 @@ TEST_F(MutantTest, WithoutItsRuleEachGetsIn) {
     Create(MakeNamespace(mutant.ns, region.meta.key.name));
     mutants.push_back(std::move(mutant));
   }
-  EXPECT_EQ(mutants.size(), 62u);
+  EXPECT_EQ(mutants.size(), 64u);
   int in_force = 0;
   for (const auto& mutant : mutants) {
     ASSERT_TRUE(

@@ -268,5 +268,45 @@ TEST(Balancers, KeepToTheirNodesWhereOthersNeedThoseOutside) {
   EXPECT_EQ(asked({.other_balancers = true}), 1);
 }
 
+TEST(Addons, ADestinationIsReadAsAProxyReadsIt) {
+  auto region = test::Region();
+  region.rules.network->hosts = std::vector<std::string>{"sso.example", "*.shop.example"};
+  const auto found = [&](const char* address) {
+    Json middleware = Of("traefik.io/v1alpha1", "Middleware", "{}");
+    middleware["spec"]["forwardAuth"]["address"] = address;
+    return Found(Gate::kAddons, middleware, region);
+  };
+  for (const char* address :
+       {"web", "3scale", "http://auth:80?x=1", "a-0.auth.acme.svc", "http://web.auth.svc:4180/x?to=https://a.example",
+        "web.auth.svc.cluster.local.", "HTTPS://SSO.example/", "a.b.shop.example:8443", "http://10.1.2.3:80/",
+        "http://[fd00::1]:80", "fd00::1"})
+    EXPECT_EQ(found(address), "") << address;
+  for (const char* address :
+       {"api.example", "shop.example", "myshop.example", "a.shop.example.org", "a.sso.example", "ssoxexample.org",
+        "https://sso.example:1@api.example", "https://api.example#.shop.example", "http://10.1.2.3:1@api.example",
+        "192.0.2.1/x://10.1.2.3", "http://3221225985", "0xc0000201", "2001:db8::1", "web api.example"})
+    EXPECT_EQ(found(address), "RP-521 spec") << address;
+}
+
+TEST(Addons, ADestinationThatIsChosenLaterIsRefused) {
+  for (const Json& object :
+       {Of("zalando.org/v1", "RouteGroup", R"({"backends":[{"type":"dynamic"}]})"),
+        Of("gateway.envoyproxy.io/v1alpha1", "Backend", R"({"type":"DynamicResolver"})"),
+        Of("zalando.org/v1", "RouteGroup",
+           R"j({"routes":[{"filters":["setPath(\"x\") -> tee(\"https://a.example\")"]}]})j"),
+        Of("gloo.solo.io/v1", "Upstream", R"({"aws":{"region":"us-east-1"}})"),
+        Of("networking.istio.io/v1", "VirtualService", R"({"http":[{"mirror":{"host":"a.b.svc"}}]})")})
+    EXPECT_EQ(Found(Gate::kAddons, object), "RP-521 spec") << object;
+}
+
+TEST(Addons, RedirectsAreHeldOnceTheRegionListsHosts) {
+  const Json away =
+      Of("networking.istio.io/v1", "VirtualService", R"({"http":[{"redirect":{"authority":"a.example"}}]})");
+  auto region = test::Region();
+  EXPECT_EQ(Found(Gate::kAddons, away, region), "");
+  region.rules.network->hosts.emplace();
+  EXPECT_EQ(Found(Gate::kAddons, away, region), "RP-533 spec");
+}
+
 }  // namespace
 }  // namespace rempart::rules::addon_test

@@ -73,11 +73,12 @@ TEST(Kinds, SayWhatEachGateSees) {
                   "cilium.io/*: ciliumclusterwidenetworkpolicies", "crd.projectcalico.org/*: globalnetworkpolicies",
                   "projectcalico.org/*: globalnetworkpolicies", "crd.antrea.io/*: clusternetworkpolicies"));
   EXPECT_THAT(SeenBy(Gate::kAddons),
-              ::testing::IsSupersetOf({"externaldns.k8s.io/*: dnsendpoints",
-                                       "networking.istio.io/*: serviceentries workloadentries virtualservices gateways",
-                                       "multicluster.x-k8s.io/*: serviceimports serviceexports",
-                                       "networking.gke.io/*: multiclusterservices multiclusteringresses",
-                                       "traefik.io/*: ingressroutes ingressroutetcps ingressrouteudps"}));
+              ::testing::IsSupersetOf(
+                  {"externaldns.k8s.io/*: dnsendpoints",
+                   "networking.istio.io/*: serviceentries workloadentries virtualservices gateways destinationrules",
+                   "multicluster.x-k8s.io/*: serviceimports serviceexports",
+                   "networking.gke.io/*: multiclusterservices multiclusteringresses",
+                   "traefik.io/*: middlewares ingressroutes ingressroutetcps ingressrouteudps"}));
   EXPECT_THAT(SeenBy(Gate::kAttachments), ElementsAre("/v1: pods/binding pods/status bindings"));
 }
 

@@ -1,0 +1,196 @@
+// RP-521, RP-532, RP-533: where routes make a proxy send requests, and where they redirect clients. Such a proxy runs
+// outside the tenant's namespace, so its network policy does not hold it. The fields are those of each project's
+// custom resource definitions.
+#include <algorithm>
+#include <span>
+
+#include "operator/rules/table.h"
+
+namespace rempart::rules {
+namespace {
+
+constexpr char kProxyClauses[] = "SecNumCloud 3.2: 12.14.a";
+
+// --- What a field says: destinations (URLs, or hosts with or without a port), with spaces between them.
+Text AsWritten(const Item& value) { return value.AsText(); }
+// Istio completes a name without a dot, and takes any other as it stands: "web.acme.svc" is no Service to it.
+Text IstioHost(const Item& destination) {
+  const Text host = destination["host"].AsText();
+  return If(destination.Present(), If(Matches(host, R"(\.svc$)"), host + Literal("."), Quoted(host)), Literal(""));
+}
+Text IfDynamic(const Item& type) {
+  return If(Matches(type.AsText(), "^[Dd]ynamic"), Literal("(dynamic)"), Literal(""));
+}
+Text IfPresent(const Item& value) { return If(value.Present(), Literal("(external)"), Literal("")); }
+// Skipper's filters are calls as text: tee("https://api.example").
+Text FirstArgument(const Item& filter, std::string_view names) {
+  const Text call = filter.AsText();
+  const Bool is_plain = Matches(call, R"(^\s*\w+\([0-9,\s]*")") && !Contains(call, Literal("->"));
+  return If(Matches(call, names), If(is_plain, Before(After(call, "\""), "\""), Literal("(filter)")), Literal(""));
+}
+Text SkipperCall(const Item& filter) { return FirstArgument(filter, R"(\b(tee|teenf|teeResponse|webhook)\s*\()"); }
+Text SkipperRedirect(const Item& filter) { return FirstArgument(filter, R"(\bredirect(To|ToLower)?\s*\()"); }
+
+struct ProxyField {
+  std::string_view group, kind;  // the beginning of apiVersion
+  std::string_view path;         // below spec; "*" is each element of a list
+  Text (*read)(const Item&) = AsWritten;
+};
+
+constexpr ProxyField kDestinations[] = {
+    {"networking.istio.io", "VirtualService", "http.*.route.*.destination", IstioHost},
+    {"networking.istio.io", "VirtualService", "http.*.mirror", IstioHost},
+    {"networking.istio.io", "VirtualService", "http.*.mirrors.*.destination", IstioHost},
+    {"networking.istio.io", "VirtualService", "tcp.*.route.*.destination", IstioHost},
+    {"networking.istio.io", "VirtualService", "tls.*.route.*.destination", IstioHost},
+    {"networking.istio.io", "DestinationRule", "trafficPolicy.tunnel.targetHost"},
+    {"networking.istio.io", "DestinationRule", "subsets.*.trafficPolicy.tunnel.targetHost"},
+    {"zalando.org", "RouteGroup", "backends.*.address"},
+    {"zalando.org", "RouteGroup", "backends.*.endpoints.*"},
+    {"zalando.org", "RouteGroup", "backends.*.type", IfDynamic},
+    {"zalando.org", "RouteGroup", "routes.*.filters.*", SkipperCall},
+    {"traefik.", "Middleware", "forwardAuth.address"},
+    {"getambassador.io", "Mapping", "service"},
+    {"getambassador.io", "TCPMapping", "service"},
+    {"getambassador.io", "AuthService", "auth_service"},
+    {"getambassador.io", "LogService", "service"},
+    {"getambassador.io", "RateLimitService", "service"},
+    {"getambassador.io", "TracingService", "service"},
+    {"gloo.solo.io", "Upstream", "static.hosts.*.addr"},
+    {"gloo.solo.io", "Upstream", "httpProxyHostname"},
+    {"gloo.solo.io", "Upstream", "failover.prioritizedLocalities.*.localityEndpoints.*.lbEndpoints.*.address"},
+    {"gloo.solo.io", "Upstream", "ai", IfPresent},
+    {"gloo.solo.io", "Upstream", "aws", IfPresent},
+    {"gloo.solo.io", "Upstream", "awsEc2", IfPresent},
+    {"gloo.solo.io", "Upstream", "azure", IfPresent},
+    {"gloo.solo.io", "Upstream", "consul", IfPresent},
+    {"gloo.solo.io", "Upstream", "gcp", IfPresent},
+    {"gateway.solo.io", "VirtualService", "virtualHost.routes.*.routeAction.dynamicForwardProxy", IfPresent},
+    {"gateway.solo.io", "RouteTable", "routes.*.routeAction.dynamicForwardProxy", IfPresent},
+    {"cis.f5.com", "VirtualServer", "defaultPool.staticPoolMembers.*.address"},
+    {"cis.f5.com", "VirtualServer", "pools.*.staticPoolMembers.*.address"},
+    {"cis.f5.com", "VirtualServer", "pools.*.alternateBackends.*.staticPoolMembers.*.address"},
+    {"cis.f5.com", "VirtualServer", "pools.*.multiClusterServices.*.clusterName", IfPresent},
+    {"cis.f5.com", "TransportServer", "pool.multiClusterServices.*.clusterName", IfPresent},
+    {"gateway.envoyproxy.io", "Backend", "endpoints.*.fqdn.hostname"},
+    {"gateway.envoyproxy.io", "Backend", "endpoints.*.ip.address"},
+    {"gateway.envoyproxy.io", "Backend", "type", IfDynamic},
+};
+
+constexpr ProxyField kRedirectsOfRoutes[] = {
+    {"gateway.networking.k8s.io", "HTTPRoute", "rules.*.filters.*.requestRedirect.hostname"},
+    {"gateway.networking.k8s.io", "HTTPRoute", "rules.*.backendRefs.*.filters.*.requestRedirect.hostname"},
+};
+
+constexpr ProxyField kRedirectsOfAddons[] = {
+    {"networking.istio.io", "VirtualService", "http.*.redirect.authority"},
+    {"projectcontour.io", "HTTPProxy", "routes.*.requestRedirectPolicy.hostname"},
+    {"zalando.org", "RouteGroup", "routes.*.filters.*", SkipperRedirect},
+    {"traefik.", "Middleware", "redirectRegex.replacement"},
+    {"gateway.solo.io", "VirtualService", "virtualHost.routes.*.redirectAction.hostRedirect"},
+    {"gateway.solo.io", "RouteTable", "routes.*.redirectAction.hostRedirect"},
+};
+
+// As one text, because the language cannot flatten lists of lists.
+Text SaidAt(const Item& at, std::string_view path, const ProxyField& field) {
+  if (path.empty()) return field.read(at);
+  const std::string_view step = path.substr(0, path.find('.'));
+  path.remove_prefix(std::min(step.size() + 1, path.size()));
+  if (step != "*") return SaidAt(at[step], path, field);
+  return Join(MapEach(at.AsList(), [&](const Item& one) { return SaidAt(one, path, field); }), " ");
+}
+
+List SaidBy(std::span<const ProxyField> fields) {
+  std::vector<Expr> texts;
+  for (const ProxyField& field : fields) {
+    const Bool concerns =
+        Object()["kind"].AsText() == field.kind && StartsWith(Object()["apiVersion"].AsText(), Literal(field.group));
+    texts.push_back(If(concerns, SaidAt(It(), field.path, field) + Literal(" "), Literal("")));
+  }
+  return Split(Join(ListOf(texts), ""), " ");
+}
+
+// A name without a dot that no resolver reads as an address (3221225985, 0xc0000201), or that of a Service or its pod.
+constexpr char kServiceHost[] = R"(([1-9][0-9]*)?[a-z-][a-z0-9-]*|([a-z0-9-]+\.){2,3}svc(\.cluster\.local\.?)?)";
+constexpr char kUrlScheme[] = "^([a-z][a-z0-9+]*://)";
+
+// Whether the destination is written plainly and has such a host. One with a user's name in it never is.
+Bool HasHost(const Text& destination, const std::string& pattern) {
+  return Matches(Lower(destination), kUrlScheme + ("?(" + pattern) + ")(:[0-9]+)?([/?].*)?$");
+}
+
+Text WithoutScheme(const Text& destination) {
+  return If(Matches(Lower(destination), kUrlScheme), After(destination, "://"), destination);
+}
+
+Bool IsListedHost(const Text& destination, const std::vector<std::string>& hosts) {
+  if (hosts.empty()) return Truth(false);
+  std::string pattern;
+  for (const std::string& host : hosts) {
+    if (!pattern.empty()) pattern += '|';
+    for (const char c : host) pattern += c == '*' ? R"([\w.-]+)" : c == '.' ? R"(\.)" : std::string(1, c);
+  }
+  return HasHost(destination, pattern);
+}
+
+// Without ranges no address is known to be the region's.
+Bool IsOwnAddress(const Text& destination, const std::vector<std::string>& ranges) {
+  if (ranges.empty()) return Truth(false);
+  const Text address =
+      If(HasHost(destination, "[0-9.]+"), Before(Before(Before(WithoutScheme(destination), "/"), "?"), ":"),
+         If(HasHost(destination, R"(\[[0-9a-f:]+\])"), Before(After(destination, "["), "]"), destination));
+  return InRange(address, Literal(ranges));
+}
+
+Rule RuleOver(std::span<const ProxyField> fields, const std::function<Bool(const Text&)>& stays, Rule rule) {
+  const List others =
+      Filter(SaidBy(fields), [&](const Item& one) { return one.AsText() != "" && !stays(one.AsText()); });
+  rule.subjects = {{{"spec"}}};
+  rule.texts = false;
+  rule.holds = IsEmpty(others);
+  rule.shown = Join(others, ", ");
+  rule.clauses = kProxyClauses;
+  return rule;
+}
+
+}  // namespace
+
+void AddProxyRules(const api::SovereignRegion& region, Table& table) {
+  if (!region.rules.network) return;
+  const auto& network = *region.rules.network;
+  const auto hosts = network.hosts.value_or(std::vector<std::string>());
+  if (!network.allow_external_name) {
+    const auto stays = [&](const Text& destination) {
+      return HasHost(destination, kServiceHost) || IsListedHost(destination, hosts) ||
+             IsOwnAddress(destination, network.ranges);
+    };
+    table.push_back(RuleOver(kDestinations, stays,
+                             {.id = "RP-521",
+                              .gate = Gate::kAddons,
+                              .wrong = {"is a destination that is no Service of the cluster",
+                                        "est une destination qui n'est pas un Service de la grappe"},
+                              .fix = {"name a Service: <name>, or <name>.<namespace>.svc.cluster.local; or have the "
+                                      "host listed in spec.network.hosts",
+                                      "désignez un Service : <nom>, ou <nom>.<espace>.svc.cluster.local ; ou faites "
+                                      "nommer l'hôte dans spec.network.hosts"}}));
+  }
+  if (!network.hosts) return;
+  // A path, or a scheme alone, keeps the host that the client asked for.
+  const auto stays = [&](const Text& to) {
+    return Matches(to, R"(^/([^/\\$].*)?$|^https?:$)") || IsListedHost(to, hosts);
+  };
+  const auto add = [&](const char* id, Gate gate, std::span<const ProxyField> fields) {
+    table.push_back(RuleOver(fields, stays,
+                             {.id = id,
+                              .gate = gate,
+                              .wrong = {"redirects clients to a host that the region does not list",
+                                        "renvoie les clients à un hôte que la région ne nomme pas"},
+                              .fix = OneOf(hosts, "spec.network.hosts",
+                                           {"write the host out, up to its slash, as one of",
+                                            "écrivez l'hôte en entier, jusqu'à sa barre oblique, parmi"})}));
+  };
+  add("RP-532", Gate::kRoutes, kRedirectsOfRoutes);
+  add("RP-533", Gate::kAddons, kRedirectsOfAddons);
+}
+
+}  // namespace rempart::rules

@@ -33,7 +33,7 @@ componentsPatches:
   - {key: advertise-address, value: @ADDRESS@}
   - {key: service-cluster-ip-range, value: 10.96.0.0/16}
   # The second as OpenShift has it: who sets blockOwnerDeletion needs the right to update the owner's finalizers.
-  - {key: enable-admission-plugins, value: "NodeRestriction,OwnerReferencesPermissionEnforcement"}
+  - {key: enable-admission-plugins, value: "NodeRestriction,OwnerReferencesPermissionEnforcement,PodNodeSelector"}
   - {key: kubelet-client-certificate, value: @PKI@/admin.crt}
   - {key: kubelet-client-key, value: @PKI@/admin.key}
   - {key: kubelet-preferred-address-types, value: "InternalIP,Hostname"} # a simulated node has the latter alone

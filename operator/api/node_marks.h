@@ -12,6 +12,14 @@ namespace rempart::api {
 // change all others; taints they cannot change.
 inline constexpr std::string_view kUnconfirmedTaint = "rempart.dev/unconfirmed";
 
+// Kubernetes' own, until the cloud's controller has looked at the node.
+inline constexpr std::string_view kAwaitsCloudTaint = "node.cloudprovider.kubernetes.io/uninitialized";
+
+// Copies of the two topology labels that a node qualified with. They come and go with the region's label, so they
+// outlast the originals by the grace period.
+inline constexpr std::string_view kKeptTopologyRegion = "rempart.node-restriction.kubernetes.io/topology-region";
+inline constexpr std::string_view kKeptTopologyZone = "rempart.node-restriction.kubernetes.io/topology-zone";
+
 // On a node that the operator keeps from load balancers, by Kubernetes' own label: "true". That label is taken off
 // again only where this one is there.
 inline constexpr std::string_view kNodeExcludedLabel = "rempart.node-restriction.kubernetes.io/excluded";

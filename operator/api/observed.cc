@@ -41,6 +41,20 @@ Pod::Phase PhaseOf(std::string_view text) {
   return Pod::Phase::kUnknown;
 }
 
+void ReadSpread(kube::View object, Pod& pod) {
+  object["spec"]["topologySpreadConstraints"].ForEachElement([&](kube::View constraint) {
+    constraint["labelSelector"]["matchExpressions"].ForEachElement([&](kube::View requirement) {
+      if (requirement["key"].Str() == kUncountedLabel)
+        pod.min_zones = static_cast<std::int32_t>(constraint["minDomains"].Int());
+    });
+  });
+  if (pod.min_zones == 0) return;
+  pod.uncounted = object["metadata"]["labels"][kUncountedLabel].exists();
+  object["metadata"]["ownerReferences"].ForEachElement([&](kube::View owner) {
+    if (owner["controller"].Bool()) pod.lot = std::hash<std::string_view>()(owner["uid"].Str());
+  });
+}
+
 }  // namespace
 
 bool IsLocationLabel(std::string_view key) {
@@ -55,8 +69,8 @@ bool IsLocationLabel(std::string_view key) {
          (domain.size() == kRestricted.size() || domain[domain.size() - kRestricted.size() - 1] == '.');
 }
 
-bool Node::unconfirmed() const {
-  return std::ranges::any_of(taints, [](const Taint& taint) { return taint.key == kUnconfirmedTaint; });
+bool Node::HasTaint(std::string_view key) const {
+  return std::ranges::any_of(taints, [key](const Taint& taint) { return taint.key == key; });
 }
 
 Result<Node> DecodeNode(kube::View object) {
@@ -74,6 +88,8 @@ Result<Node> DecodeNode(kube::View object) {
   node.lost_since_label = KnownText(labels[kNodeLostSinceLabel]);
   node.lost_region_label = KnownText(labels[kNodeLostRegionLabel]);
   node.cordoned_label = KnownText(labels[kNodeCordonedLabel]);
+  node.kept_topology_region = KnownText(labels[kKeptTopologyRegion]);
+  node.kept_topology_zone = KnownText(labels[kKeptTopologyZone]);
   node.keeps_labels = !node.region_label.empty() && node.region_label == node.lost_region_label;
   if (node.keeps_labels) {
     node.region_label.clear();
@@ -134,9 +150,13 @@ Result<Pod> DecodeAnyPod(kube::View object) {
       if (pod.ready && since) pod.ready_since = std::max(pod.ready_since, *since);
       if (!pod.ready && since) pod.unready_since = *since;
     }
-    if (type == "PodScheduled" && state == "False") pod.waiting = CleanText(condition["message"].Str(), kMaxMessage);
+    if (type == "PodScheduled" && state == "False") {
+      pod.waiting = CleanText(condition["message"].Str(), kMaxMessage);
+      pod.waits_for_spread = condition["message"].Str().contains("topology spread constraints");
+    }
   });
   if (pod.workload.empty()) return pod;
+  ReadSpread(object, pod);
   pod.revision = KnownText(object["metadata"]["labels"]["controller-revision-hash"]);
   for (const char* list : {"containerStatuses", "initContainerStatuses"}) {
     status[list].ForEachElement([&](kube::View container) {

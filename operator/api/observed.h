@@ -53,12 +53,16 @@ struct Node {
   // region, the two above are "", and this is the country label.
   bool keeps_labels = false;
   std::string kept_country;
-  bool excluded = false;        // from load balancers: kExcludeFromBalancers is there
-  bool excluded_by_us = false;  // … by the operator: kNodeExcludedLabel is there too
-  bool unconfirmed() const;     // kUnconfirmedTaint is there
+  std::string kept_topology_region, kept_topology_zone;  // kKeptTopologyRegion, kKeptTopologyZone
+  bool excluded = false;                                 // from load balancers: kExcludeFromBalancers is there
+  bool excluded_by_us = false;                           // … by the operator: kNodeExcludedLabel is there too
+  bool HasTaint(std::string_view key) const;
 };
 inline constexpr std::size_t kMaxLocationLabels = 8;
 Result<Node> DecodeNode(kube::View object);
+
+// On a workload's pod that the spread of minZones does not count, see workload/full_zone.h.
+inline constexpr std::string_view kUncountedLabel = "rempart.dev/uncounted";
 
 // Kept for pods that a region holds: their nodeSelector names a region (immutable, so a tenant cannot hide a pod by
 // relabelling it), or they carry our workload label. Others are kNotFound: the store leaves them out.
@@ -82,8 +86,12 @@ struct Pod {
   WallTime ends_by{};   // while it is being deleted: when its grace is over
   // Of a workload's pod alone. The revision of its StatefulSet or DaemonSet that it was made of; "" for none.
   std::string revision;
-  bool failing = false;      // a container crashes, or cannot be started
-  WallTime unready_since{};  // where it is not `ready`
+  bool failing = false;           // a container crashes, or cannot be started
+  bool uncounted = false;         // it has kUncountedLabel
+  bool waits_for_spread = false;  // the scheduler says that a spread constraint keeps it off some node
+  std::int32_t min_zones = 0;     // minDomains of its constraint that leaves out uncounted pods; 0 without one
+  std::size_t lot = 0;            // with min_zones: the same for pods of one controller
+  WallTime unready_since{};       // where it is not `ready`
 };
 Result<Pod> DecodePod(kube::View object);     // kNotFound for one that is of no region
 Result<Pod> DecodeAnyPod(kube::View object);  // also of one without selector or labels

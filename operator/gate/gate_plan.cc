@@ -28,7 +28,8 @@ std::vector<Wanted> WantedObjects(const GateObservation& observed, const rules::
   auto policies = rules::PoliciesOf(*observed.region, context);
   std::ranges::move(rules::TemplatePoliciesOf(*observed.region, context), std::back_inserter(policies));
   if (!observed.mutation_served)
-    if (auto policy = rules::DaemonSetPolicyOf(*observed.region, context)) policies.push_back(*std::move(policy));
+    for (const auto instead : {rules::DaemonSetPolicyOf, rules::RegistrationPolicyOf})
+      if (auto policy = instead(*observed.region, context)) policies.push_back(*std::move(policy));
   for (auto& [name, policy, binding] : policies) wanted.push_back({api::GateKind::kPolicy, name, std::move(policy)});
   for (auto& [name, policy, binding] : policies) wanted.push_back({api::GateKind::kBinding, name, std::move(binding)});
   return wanted;

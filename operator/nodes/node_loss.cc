@@ -15,9 +15,11 @@ bool IsNeedless(const Round& round, std::string_view region, WallTime lost) {
 // node was the region's when the pod was started. Only a kubelet says that a pod runs, so that nobody else can make a
 // node look lost. A lost node needs no confirmation, so one that awaits it must show more than its kubelet's word: a
 // pod that somebody else made, before the node registered.
-bool ShowsWhoseItWas(const Round& round, const api::Pod& pod, std::string_view region) {
-  if (round.node.unconfirmed() && (pod.mirror || pod.meta.created >= round.node.meta.created)) return false;
-  return pod.region == region && pod.phase == api::Pod::Phase::kRunning && round.IsLive(pod);
+bool ShowsWhoseItWas(const Round& round, const api::Pod& pod, const api::SovereignRegion& region) {
+  if (AwaitsConfirmation(round.node, region) && (pod.mirror || pod.meta.created >= round.node.meta.created ||
+                                                 round.observed.machine == NodeObservation::Machine::kOther))
+    return false;
+  return pod.region == region.meta.key.name && pod.phase == api::Pod::Phase::kRunning && round.IsLive(pod);
 }
 
 // A loss that the node's labels do not tell of: it was registered anew, or somebody took all its labels off. Only where
@@ -27,7 +29,12 @@ std::optional<Loss> LostWithItsLabels(const Round& round) {
     const api::SovereignRegion* region = round.Present(name);
     return region != nullptr && !round.ClaimedBy(name) && !round.InTrouble(*region);
   };
-  if (const auto& known = round.observed.known; known && may_have_lost(known->region)) {
+  // A name alone confirms nothing: clouds give names out again.
+  const auto inherits = [&round](std::string_view name) {
+    return round.observed.machine == NodeObservation::Machine::kSame ||
+           !AwaitsConfirmation(round.node, *round.Present(name));
+  };
+  if (const auto& known = round.observed.known; known && may_have_lost(known->region) && inherits(known->region)) {
     const WallTime since = std::min(known->since, round.now());
     if (round.HasLivePodsOf(known->region) || round.now() < round.BarePodsEnd(known->region, since))
       return Loss{known->region, since};
@@ -35,7 +42,7 @@ std::optional<Loss> LostWithItsLabels(const Round& round) {
   for (const RegionPtr& region : round.observed.regions) {
     const std::string& name = region->meta.key.name;
     if (!may_have_lost(name)) continue;
-    const auto shows = [&](const PodPtr& pod) { return ShowsWhoseItWas(round, *pod, name); };
+    const auto shows = [&](const PodPtr& pod) { return ShowsWhoseItWas(round, *pod, *region); };
     if (std::ranges::none_of(round.observed.pods, shows)) continue;
     // The object may be younger than pods that were started on the one before: it was made as that one was lost. Else
     // nobody knows since when, and it counts from now; and nobody goes by force at first sight.

@@ -29,6 +29,13 @@ void SettleRegionLabels(Round& round) {
   }
 }
 
+void SettleKeptTopology(Node& want) {
+  if (want.keeps_labels) return;
+  const bool inside = !want.region_label.empty();
+  want.kept_topology_region = inside ? want.topology_region : "";
+  want.kept_topology_zone = inside ? want.topology_zone : "";
+}
+
 void SettleCordon(Round& round) {
   Node& want = round.want;
   if (want.cordoned_label != kTrue) want.cordoned_label.clear();
@@ -113,6 +120,8 @@ Json PatchOf(const Node& node, const Node& want) {
   const auto flag = [](bool set) { return std::string(set ? kTrue : ""); };
   label(api::kNodeRegionLabel, region_of(node), region_of(want));
   label(api::kNodeCountryLabel, country_of(node), country_of(want));
+  label(api::kKeptTopologyRegion, node.kept_topology_region, want.kept_topology_region);
+  label(api::kKeptTopologyZone, node.kept_topology_zone, want.kept_topology_zone);
   label(api::kNodeExcludedLabel, flag(node.excluded_by_us), flag(want.excluded_by_us));
   label(api::kExcludeFromBalancers, flag(node.excluded), flag(want.excluded));
   label(api::kNodeLostSinceLabel, node.lost_since_label, want.lost_since_label);
@@ -194,6 +203,7 @@ NodePlan PlanNode(const NodeObservation& observed, WallTime now) {
     SettleRegionLabels(round);
     SettleLoss(round);
     SettleKeptLabels(round);
+    SettleKeptTopology(round.want);
     SettleCordon(round);
   }
   SettleTaint(round);

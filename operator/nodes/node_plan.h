@@ -4,6 +4,7 @@
 // Who the node belongs to is Claim's answer. What follows from it:
 //
 // Labels: region and country name the region that claims the node, and are taken off a node that none claims.
+// Copies of its topology labels come and go with them.
 //
 // Loss: a node that carries both labels of a region (the operator always writes both) and is no longer claimed by it
 // gets lost-since (now) and lost-region, until the region claims it again or is gone. A region label without the
@@ -40,6 +41,7 @@
 // its account.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -77,6 +79,8 @@ struct NodeObservation {
   Attestations attestations = {};         // of this node
   // Whether load balancers are to leave out nodes outside, see load_balancers.h; nothing: as it stands.
   std::optional<bool> exclude_outside = {};
+  // Whether `known` was found of this machine, by the ids that its kubelet reports.
+  enum class Machine : std::uint8_t { kUnknown, kSame, kOther } machine = Machine::kUnknown;
 };
 
 struct NodePlan {

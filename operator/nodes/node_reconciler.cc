@@ -33,6 +33,11 @@ bool IsRefusal(const Error& error) {
          (error.kind == ErrorKind::kTransient && error.http_status >= 500);
 }
 
+// Not the machine id where there is a system's: images are cloned with theirs.
+const std::string& MachineOf(const api::Node& node) {
+  return node.system_uuid.empty() ? node.machine_id : node.system_uuid;
+}
+
 }  // namespace
 
 NodeReconciler::NodeReconciler(cache::Caches& caches, kube::Api& api, kube::EventRecorder& events, Clock& clock,
@@ -107,8 +112,16 @@ NodeObservation NodeReconciler::Observe(cache::NodePtr node, std::stop_token sto
   }
   {
     std::scoped_lock lock(mutex_);
-    if (const auto it = known_.find(node->meta.key.name); it != known_.end() && !IsOnNode(it->second, *node))
-      observed.known = it->second.loss;
+    if (const auto it = known_.find(node->meta.key.name); it != known_.end() && !IsOnNode(it->second, *node)) {
+      using Machine = NodeObservation::Machine;
+      const Known& known = it->second;
+      observed.known = known.loss;
+      if (known.uid == node->meta.uid) {
+        observed.machine = Machine::kSame;
+      } else if (!known.machine.empty()) {
+        observed.machine = known.machine == MachineOf(*node) ? Machine::kSame : Machine::kOther;
+      }
+    }
   }
   observed.node = std::move(node);
   return observed;
@@ -241,8 +254,9 @@ void NodeReconciler::MeasureExpiry(const std::string& node, std::optional<WallTi
 void NodeReconciler::KeepInMind(const api::Node& node, std::optional<Loss> loss, bool recorded) {
   std::scoped_lock lock(mutex_);
   if (loss) {
-    known_.insert_or_assign(node.meta.key.name, Known{*std::move(loss), node.meta.uid, recorded, std::nullopt});
-  } else {
+    known_.insert_or_assign(node.meta.key.name,
+                            Known{*std::move(loss), node.meta.uid, recorded, std::nullopt, MachineOf(node)});
+  } else if (!IsOnlyItsWord(node)) {  // else the next look must still know that it is another machine
     known_.erase(node.meta.key.name);
   }
 }

@@ -54,6 +54,7 @@ class NodeReconciler {
     std::string uid;               // of the node that it was found of
     bool recorded;                 // its labels say so
     std::optional<MonoTime> gone;  // since when there is no such node
+    std::string machine;           // the ids that its kubelet reported; "" for none
   };
   static bool IsOnNode(const Known& known, const api::Node& node);  // whether its own labels must say it
   void KeepInMind(const api::Node& node, std::optional<Loss> loss, bool recorded);

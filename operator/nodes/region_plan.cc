@@ -269,8 +269,8 @@ Condition Expiring(const Facts& facts) {
     texts.push_back(Say(language, "{} at {}", "{} le {}", node, FormatTime(until)));
   }
   return {kExpiring, "True", "ExpiringSoon",
-          Say(language, "{} soon no longer attested: {}; attest them anew (kubectl rempart attest node)",
-              "{} : {} ; attestez-les de nouveau (kubectl rempart attest node)",
+          Say(language, "{} soon no longer attested: {}; attest them anew (see kubectl rempart attest node --help)",
+              "{} : {} ; attestez-les de nouveau (voir kubectl rempart attest node --help)",
               Count(language, ending.size(), {"node is", "nodes are"},
                     {"nœud ne sera bientôt plus attesté", "nœuds ne seront bientôt plus attestés"}),
               Some(language, texts, ending.size()))};

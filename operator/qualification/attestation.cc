@@ -49,8 +49,8 @@ struct Judging {
 };
 
 std::string AttestAgain(const NodeIdentity& node, Language language) {
-  return Say(language, "attest it anew (kubectl rempart attest node {})",
-             "attestez-le de nouveau (kubectl rempart attest node {})", node.name);
+  return Say(language, "attest it anew (see kubectl rempart attest node {} --help)",
+             "attestez-le de nouveau (voir kubectl rempart attest node {} --help)", node.name);
 }
 
 // Who signed, of those whose keys count now; the others with the end of their keys.
@@ -177,9 +177,10 @@ AttestationVerdict JudgeTime(Judging judging) {
 AttestationVerdict NotAttested(const NodeIdentity& node, Language language) {
   AttestationVerdict verdict;
   verdict.message = CleanText(
-      Say(language, "no NodeAttestation names node {}: have an authority attest it (kubectl rempart attest node {})",
-          "aucune NodeAttestation ne nomme le nœud {} : faites-le attester par une autorité (kubectl rempart attest "
-          "node {})",
+      Say(language,
+          "no NodeAttestation names node {}: have an authority attest it (see kubectl rempart attest node {} --help)",
+          "aucune NodeAttestation ne nomme le nœud {} : faites-le attester par une autorité (voir kubectl rempart "
+          "attest node {} --help)",
           Quoted(node.name), node.name),
       kMaxMessage);
   return verdict;

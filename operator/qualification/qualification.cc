@@ -65,9 +65,13 @@ Verdict JudgePlace(const Node& node, const SovereignRegion& region, const Hostin
 // Of a node that the region has, or had until just now, somebody confirmed it before, or nobody had to.
 Verdict CheckConfirmed(const Node& node, const SovereignRegion& region) {
   const std::string& name = region.meta.key.name;
-  if (!node.unconfirmed() || region.rules.access.node_identity.empty() || node.region_label == name ||
-      node.lost_region_label == name)
-    return {};
+  if (!AwaitsConfirmation(node, region) || node.region_label == name || node.lost_region_label == name) return {};
+  if (!node.HasTaint(api::kUnconfirmedTaint))
+    return Out(Outside::kNotConfirmed,
+               Say(region.rules.language,
+                   "only its own kubelet says where it is: the cloud's controller has yet to take the taint {} off",
+                   "seul son propre kubelet dit où il est : le contrôleur du nuage doit encore ôter la marque {}",
+                   api::kAwaitsCloudTaint));
   return Out(Outside::kNotConfirmed,
              Say(region.rules.language,
                  "where it is, only its own kubelet says: once that is checked, let one of spec.access.nodeIdentity "
@@ -152,6 +156,14 @@ Trouble TroubleOf(const SovereignRegion& region, const HostingProfile* profile) 
 
 Verdict Qualify(const Node& node, const SovereignRegion& region, const Evidence& evidence) {
   return Judge(node, region, StandingOf(region, evidence), evidence);
+}
+
+bool IsOnlyItsWord(const Node& node) {
+  return node.HasTaint(api::kUnconfirmedTaint) || node.HasTaint(api::kAwaitsCloudTaint);
+}
+
+bool AwaitsConfirmation(const Node& node, const SovereignRegion& region) {
+  return !region.rules.access.node_identity.empty() && IsOnlyItsWord(node);
 }
 
 bool IsLeaving(const SovereignRegion& region, const RegionNames& leaving) {

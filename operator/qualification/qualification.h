@@ -86,4 +86,8 @@ struct RegionView {
 RegionView ViewOf(const api::SovereignRegion& region, const std::vector<RegionPtr>& claimants,
                   const std::vector<NodePtr>& nodes, const Evidence& evidence);
 
+// Whether a taint shows that only the node's kubelet has said where it is; and whether the region asks for more.
+bool IsOnlyItsWord(const api::Node& node);
+bool AwaitsConfirmation(const api::Node& node, const api::SovereignRegion& region);
+
 }  // namespace rempart::perimeter

@@ -9,10 +9,14 @@
 #include "operator/api/gate_object.h"
 #include "operator/api/node_marks.h"
 #include "operator/rules/cel.h"
+#include "operator/rules/table.h"
 #include "operator/rules/validations.h"
 
 namespace rempart::rules {
 namespace {
+
+// "false" on a namespace whose pods get the region's selector in a cheaper way. RP-103 holds there all the same.
+constexpr std::string_view kAddSelectorLabel = "rempart.dev/add-selector";
 
 Json ResourceRules(const GateRequests& requests) {
   Json rules = Json::array();
@@ -237,6 +241,13 @@ std::optional<Policy> DaemonSetPolicyOf(const api::SovereignRegion& region, cons
                           region, context);
 }
 
+std::optional<Policy> RegistrationPolicyOf(const api::SovereignRegion& region, const PolicyContext& context) {
+  if (region.rules.access.node_identity.empty() || region.attestation.required) return std::nullopt;
+  const Rule rule = RegistrationRule(region, context.rules);
+  return PolicyOf({"registration", {"CREATE"}, GateRequests::Scope::kCluster, Truth(false), {{"", "v1", {"nodes"}}}},
+                  {&rule}, region, context);
+}
+
 std::optional<Policy> MutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
   if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || !NeedsSelector(region, context.rules))
     return std::nullopt;
@@ -252,10 +263,11 @@ std::optional<Policy> MutationOf(const api::SovereignRegion& region, const Polic
       "{0} in object.spec.nodeSelector ? [] : "
       "[JSONPatch{{op: \"add\", path: \"/spec/nodeSelector/\" + jsonpatch.escapeKey({0}), value: {1}}}]",
       label, value);
-  return Mutation(
-      region, name, "pods", {"CREATE"}, expression,
-      {{"matchResources",
-        {{"namespaceSelector", NamespaceSelectorOf(region, context)}, {"objectSelector", OfNoWorkload()}}}});
+  Json namespaces = NamespaceSelectorOf(region, context);
+  namespaces["matchExpressions"].push_back(
+      {{"key", kAddSelectorLabel}, {"operator", "NotIn"}, {"values", Json::array({"false"})}});
+  return Mutation(region, name, "pods", {"CREATE"}, expression,
+                  {{"matchResources", {{"namespaceSelector", namespaces}, {"objectSelector", OfNoWorkload()}}}});
 }
 
 std::optional<Policy> DaemonSetMutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
@@ -303,10 +315,8 @@ std::optional<Policy> RegistrationMutationOf(const api::SovereignRegion& region)
   // The cloud's controller has looked at a node once it takes this taint off, also where it found all labels right.
   is_moved += "object.spec.?providerID != oldObject.spec.?providerID || ";
   const auto awaits_cloud = [](std::string_view node) {
-    return fmt::format(
-        "(has({0}.spec.taints) && {0}.spec.taints.exists(taint, taint.key == "
-        "\"node.cloudprovider.kubernetes.io/uninitialized\"))",
-        node);
+    return fmt::format("(has({0}.spec.taints) && {0}.spec.taints.exists(taint, taint.key == {1}))", node,
+                       CelText(api::kAwaitsCloudTaint));
   };
   is_moved += fmt::format("({} && !{})", awaits_cloud("oldObject"), awaits_cloud("object"));
   const std::string taint = fmt::format("{{\"key\": {}, \"value\": \"true\", \"effect\": \"PreferNoSchedule\"}}", key);

@@ -57,6 +57,8 @@ std::optional<Policy> DaemonSetMutationOf(const api::SovereignRegion& region, co
 // those listed changes its place, or the provider id, or ends the wait for the cloud's controller. A kubelet cannot
 // take the mark off (NodeRestriction). In every mode, as nodes qualify in every mode.
 std::optional<Policy> RegistrationMutationOf(const api::SovereignRegion& region);
+// In its place, for a server without policies that mutate: the kubelet has to bring the mark itself.
+std::optional<Policy> RegistrationPolicyOf(const api::SovereignRegion& region, const PolicyContext& context);
 // What gives a node that joins the taint of those outside, in a region that taints them: until the operator has looked
 // at it, nothing is placed there, also where no operator runs. In every mode, as the taint itself.
 std::optional<Policy> NodeMutationOf(const api::SovereignRegion& region);

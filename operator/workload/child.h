@@ -24,7 +24,7 @@ struct ChildTerms {
   std::string release{};  // whose images the template has; "" for none. It is written down on the child
   std::string
       selector{};  // api::Child::selector of the child that is there: it stays, where the workload declares none
-  SpreadStyle style = SpreadStyle::kOfEachLot;
+  SpreadStyle style = SpreadStyle::kNewest;
 };
 // The same, for a template that was read already.
 Result<std::string> RenderChild(const api::TenantWorkload& workload, PodTemplate pod_template,

@@ -57,11 +57,13 @@ std::string SilentNode(const WorkloadObservation& observed) {
       observed.language(),
       "{0} should have ended, but its node {1} does not answer, and it may still run there: once that machine is "
       "off for certain, say so (kubectl taint nodes {1} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute "
-      "--overwrite), and the pod is removed and replaced; take the taint off before the node returns",
+      "--overwrite), and all its pods are replaced; once they are, take the taint off (kubectl taint nodes {1} "
+      "node.kubernetes.io/out-of-service-)",
       "{0} devrait avoir pris fin, mais son nœud {1} ne répond pas, et il y tourne peut-être encore : une fois la "
       "machine éteinte à coup sûr, dites-le (kubectl taint nodes {1} "
-      "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute --overwrite), et le pod sera retiré et remplacé ; ôtez "
-      "la marque avant le retour du nœud",
+      "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute --overwrite), et tous ses pods seront remplacés ; "
+      "ensuite, ôtez "
+      "la marque (kubectl taint nodes {1} node.kubernetes.io/out-of-service-)",
       pod.meta.key.name, pod.node);
 }
 
@@ -86,13 +88,30 @@ Verdict PodsOutside(const WorkloadObservation& observed, const std::vector<const
                         "éviction après onLoss.gracePeriod de la région"))};
 }
 
-// Pods are spread as they are scheduled; scaling down takes them from wherever they are. "" for kinds that are not
-// rolled out.
-std::string PlacedAnew(const api::TenantWorkload& workload, Language language) {
-  if (workload.kind != Kind::kDeployment && workload.kind != Kind::kStatefulSet) return {};
-  const std::string kind = workload.kind == Kind::kDeployment ? "deployment" : "statefulset";
-  return Say(language, "have them placed anew (kubectl rollout restart {}/{} -n {}), ",
-             "faites-les placer de nouveau (kubectl rollout restart {}/{} -n {}), ", kind, workload.meta.key.name,
+// The tenant's part of the child's spec; null for none.
+Json ChildSpecOf(const api::TenantWorkload& workload) {
+  auto parsed = ParseJson(workload.child_json);
+  return parsed ? *std::move(parsed) : Json();
+}
+
+// Pods are spread as they are scheduled; scaling down takes them from wherever they are. A command is given only for
+// a rolling update, which keeps pods available: one that is ended first may find no node, or be held back by its
+// volume.
+std::string PlacedAnew(const WorkloadObservation& observed, const api::Child* child) {
+  const api::TenantWorkload& workload = *observed.workload;
+  const Language language = observed.language();
+  if (!child || (workload.kind != Kind::kDeployment && workload.kind != Kind::kStatefulSet)) return {};
+  const bool rolls = workload.kind == Kind::kDeployment && !child->paused &&
+                     TextAt(Member(ChildSpecOf(workload), "strategy"), "type") != "Recreate";
+  if (!rolls)
+    return Say(language, "delete a pod that no volume holds to its zone once another zone has room, ",
+               "supprimez un pod qu'aucun volume ne tient à sa zone dès qu'une autre a de la place, ");
+  if (std::ranges::any_of(observed.pods, [](const PodPlace& place) { return place.pod->min_zones == 0; }))
+    return Say(
+        language, "have them placed anew by any change of spec.template, ",
+        "faites-les placer de nouveau en modifiant spec.template, ");  // a restart would keep an earlier SpreadStyle
+  return Say(language, "have them placed anew (kubectl rollout restart deployment/{} -n {}), ",
+             "faites-les placer de nouveau (kubectl rollout restart deployment/{} -n {}), ", workload.meta.key.name,
              workload.meta.key.ns);
 }
 
@@ -114,9 +133,9 @@ Verdict PodsWaiting(const WorkloadObservation& observed, const std::vector<const
                 "abaissez-le, ou ajoutez des nœuds qualifiés dans une autre zone. {}",
                 who, asked, zones_used == 1 ? "1 zone" : fmt::format("{} zones", zones_used), words)};
   }
-  // Enough zones are in use: pods are held back because they are to be spread evenly over all of them.
+  // Enough zones are in use, but a constraint of the tenant's, or of an earlier SpreadStyle, counts all pods.
   const std::string spread =
-      asked < 2 || zones_used < static_cast<std::size_t>(asked)
+      asked < 2 || (*tried)->min_zones != 0 || zones_used < static_cast<std::size_t>(asked)
           ? ""
           : Say(language,
                 "spec.placement.minZones spreads them evenly: where a zone has no room, name the others in "
@@ -129,12 +148,6 @@ Verdict PodsWaiting(const WorkloadObservation& observed, const std::vector<const
 }
 
 bool Declares(const Json& child_spec, std::string_view field) { return Member(child_spec, field) != nullptr; }
-
-// The tenant's part of the child's spec; null for none.
-Json ChildSpecOf(const api::TenantWorkload& workload) {
-  auto parsed = ParseJson(workload.child_json);
-  return parsed ? *std::move(parsed) : Json();
-}
 
 // How many pods have to be of the newest template: fewer where the tenant's strategy holds some back.
 std::int32_t MustBeUpdated(const Json& child_spec, Kind kind, std::int32_t pods) {
@@ -166,16 +179,14 @@ std::optional<Verdict> Unfinished(const api::TenantWorkload& workload, const api
     if (child.paused || (paused && *paused == true))
       return Verdict{
           Verdict::kFalse, "Paused",
-          count +
-              (Declares(child_spec, "paused")
-                   ? Say(language, "; spec.deployment.paused holds the others back",
-                         " ; spec.deployment.paused retient les autres")
-                   : Say(language,
-                         "; the Deployment was paused by hand (kubectl rollout resume deployment/{} -n {} lets it go "
-                         "on)",
-                         " ; le Deployment a été mis en pause à la main (kubectl rollout resume deployment/{} -n {} "
-                         "le relance)",
-                         workload.meta.key.name, workload.meta.key.ns))};
+          count + (Declares(child_spec, "paused") ? Say(language, "; spec.deployment.paused holds the others back",
+                                                        " ; spec.deployment.paused retient les autres")
+                                                  : Say(language,
+                                                        "; the Deployment was paused by hand: let it go on (kubectl "
+                                                        "rollout resume deployment/{} -n {})",
+                                                        " ; le Deployment a été mis en pause à la main : relancez-le "
+                                                        "(kubectl rollout resume deployment/{} -n {})",
+                                                        workload.meta.key.name, workload.meta.key.ns))};
     return Verdict{Verdict::kFalse, "RollingOut", count};
   }
   if (workload.kind == Kind::kDeployment && child.replicas > child.updated)
@@ -260,7 +271,7 @@ Verdict JudgePlaced(const WorkloadObservation& observed, const api::Child* child
             "spec.placement.minZones vaut {}, et les pods sont dans {} : {}abaissez-le, ou ajoutez des nœuds qualifiés "
             "dans une autre zone",
             workload.placement.min_zones, zones == 1 ? "1 zone" : fmt::format("{} zones", zones),
-            PlacedAnew(workload, language))};
+            PlacedAnew(observed, child))};
   }
   return {Verdict::kTrue, "OnQualifiedNodes",
           Say(language, "every pod sits on a qualified node of region {}",

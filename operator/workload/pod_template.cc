@@ -9,12 +9,15 @@
 #include <utility>
 
 #include "operator/api/names.h"
+#include "operator/api/node_marks.h"
+#include "operator/api/observed.h"
 #include "operator/workload/json_access.h"
 #include "src/kube/decode.h"
 
 namespace rempart::workload {
 namespace {
 
+constexpr std::string_view kRequiredAffinity = "requiredDuringSchedulingIgnoredDuringExecution";
 constexpr std::string_view kHostname = "kubernetes.io/hostname";
 
 // Members of spec that say where pods may go, or that we set.
@@ -32,31 +35,29 @@ Json Parsed(kube::View part) {
 
 bool IsNonEmptyList(const Json* json) { return json && json->is_array() && !json->empty(); }
 
-// One zone: in the nodeSelector, which Kubernetes ANDs with every affinity term. Several cannot be said there, so each
-// term of the required affinity, which are ORed, gets them.
-// `or_unlabelled`: a node without the label matches too. A DaemonSet ends its pod at once on a node that does not
-// match, also where the label is gone for seconds. The operator taints such a node, which keeps new pods away.
-void AddZones(Json& spec, const std::vector<std::string>& wanted, bool or_unlabelled) {
-  const std::set<std::string> zones(wanted.begin(),
-                                    wanted.end());  // sorted: the order that they are listed in changes nothing
-  if (zones.empty()) return;
-  if (zones.size() == 1 && !or_unlabelled) {
-    ObjectAt(spec, "nodeSelector")[std::string(api::kTopologyZone)] = *zones.begin();
-    return;
-  }
-  const Json in_zones = {{"key", api::kTopologyZone}, {"operator", "In"}, {"values", zones}};
-  Json& required =
-      ObjectAt(ObjectAt(ObjectAt(spec, "affinity"), "nodeAffinity"), "requiredDuringSchedulingIgnoredDuringExecution");
-  Json& terms = required["nodeSelectorTerms"];
-  std::vector<Json> choices(1, in_zones);
-  if (or_unlabelled) choices.push_back({{"key", api::kTopologyZone}, {"operator", "DoesNotExist"}});
+Json& RequiredTerms(Json& spec) {
+  return ObjectAt(ObjectAt(ObjectAt(spec, "affinity"), "nodeAffinity"), kRequiredAffinity)["nodeSelectorTerms"];
+}
+
+// The same requirement of the operator's copy of a topology label. One of another label stays as it is.
+Json OfKeptLabel(Json requirement) {
+  const std::string key = TextAt(&requirement, "key");
+  if (key == api::kTopologyRegion) requirement["key"] = api::kKeptTopologyRegion;
+  if (key == api::kTopologyZone) requirement["key"] = api::kKeptTopologyZone;
+  return requirement;
+}
+
+// The terms of the required affinity are ORed, so each has to get one of `choices`.
+void RequireOneOf(Json& spec, const std::vector<Json>& choices) {
+  const auto says = [](const Json& own, const Json& choice) { return own == choice || own == OfKeptLabel(choice); };
+  Json& terms = RequiredTerms(spec);
   if (terms.is_null())
     for (const Json& choice : choices) terms.push_back(Json{{"matchExpressions", Json::array({choice})}});
   if (!terms.is_array()) return;  // refused by CheckPlacement, and by the API server
   for (Json& term : std::exchange(terms, Json::array())) {
     const Json* own = Member(term, "matchExpressions");
     // A term without requirements matches nothing; with one of ours it would match.
-    const bool stays = IsNonEmptyList(own) ? std::ranges::find_first_of(*own, choices) != own->end()
+    const bool stays = IsNonEmptyList(own) ? std::ranges::find_first_of(*own, choices, says) != own->end()
                                            : !IsNonEmptyList(Member(term, "matchFields"));
     if (stays) {
       terms.push_back(std::move(term));
@@ -64,6 +65,46 @@ void AddZones(Json& spec, const std::vector<std::string>& wanted, bool or_unlabe
     }
     if (!IsNonEmptyList(own)) term["matchExpressions"] = Json::array();
     for (const Json& choice : choices) terms.emplace_back(term)["matchExpressions"].push_back(choice);
+  }
+}
+
+// One zone goes into the nodeSelector, which Kubernetes ANDs with every affinity term. Several cannot be said there.
+void AddZones(Json& spec, const api::TenantWorkload& workload, SpreadStyle style) {
+  const auto& wanted = workload.placement.zones;
+  const std::set<std::string> zones(wanted.begin(), wanted.end());  // the order that they are listed in changes nothing
+  if (zones.empty()) return;
+  std::vector<Json> choices(1, {{"key", api::kTopologyZone}, {"operator", "In"}, {"values", zones}});
+  if (workload.kind == api::ChildKind::kDaemonSet && style == SpreadStyle::kOfEachLot) {
+    choices.push_back({{"key", api::kTopologyZone}, {"operator", "DoesNotExist"}});
+  } else if (zones.size() == 1) {
+    ObjectAt(spec, "nodeSelector")[std::string(api::kTopologyZone)] = *zones.begin();
+    return;
+  }
+  RequireOneOf(spec, choices);
+}
+
+// A DaemonSet ends its pod at once on a node that does not match, also where a label is gone for seconds. So each term
+// that needs a topology label gets a twin that asks for the operator's copies. The original stays for node autoscalers,
+// which do not know the copies.
+void OutlastTopologyLabels(Json& spec) {
+  for (const std::string_view key : {api::kTopologyRegion, api::kTopologyZone}) {
+    const std::string value = TextAt(Member(spec, "nodeSelector"), key);
+    if (value.empty()) continue;
+    spec["nodeSelector"].erase(std::string(key));
+    RequireOneOf(spec, std::vector<Json>(1, {{"key", key}, {"operator", "In"}, {"values", Json::array({value})}}));
+  }
+  const Json* required = Member(Member(Member(spec, "affinity"), "nodeAffinity"), kRequiredAffinity);
+  if (!IsNonEmptyList(Member(required, "nodeSelectorTerms"))) return;
+  const auto needs_label = [](const Json& requirement) {
+    const std::string op = TextAt(&requirement, "operator");
+    return op != "NotIn" && op != "DoesNotExist" && OfKeptLabel(requirement) != requirement;
+  };
+  Json& terms = RequiredTerms(spec);
+  for (Json twin : Json(terms)) {
+    const Json* own = Member(twin, "matchExpressions");
+    if (!IsNonEmptyList(own) || std::ranges::none_of(*own, needs_label)) continue;
+    for (Json& requirement : twin["matchExpressions"]) requirement = OfKeptLabel(requirement);
+    if (std::ranges::find(terms, twin) == terms.end()) terms.push_back(std::move(twin));
   }
 }
 
@@ -104,7 +145,7 @@ void AddSpread(Json& spec, const api::TenantWorkload& workload, SpreadStyle styl
     // Else a zone whose nodes are cordoned or dead would count as one without pods, and the others take no more.
     if (style != SpreadStyle::kOfAllNodes) made["nodeTaintsPolicy"] = "Honor";
     const auto label = LotLabel(workload.kind);
-    if (style == SpreadStyle::kOfEachLot && !label.empty()) made["matchLabelKeys"] = Json::array({label});
+    if (style <= SpreadStyle::kOfEachLot && !label.empty()) made["matchLabelKeys"] = Json::array({label});
     return made;
   };
   const auto& placement = workload.placement;
@@ -113,10 +154,14 @@ void AddSpread(Json& spec, const api::TenantWorkload& workload, SpreadStyle styl
     // minDomains counts for DoNotSchedule only: with fewer zones than that, each takes one pod and the others wait.
     Json zones = constraint(api::kTopologyZone, "DoNotSchedule");
     zones["minDomains"] = placement.min_zones;
+    if (style == SpreadStyle::kNewest)
+      zones["labelSelector"]["matchExpressions"].push_back(
+          {{"key", api::kUncountedLabel}, {"operator", "DoesNotExist"}});
     AddConstraint(spec, std::move(zones));
-  } else if (placement.spread == Spread::kZone) {
-    AddConstraint(spec, constraint(api::kTopologyZone, "ScheduleAnyway"));
   }
+  // Beside the one above, it spreads the pods which that one does not count.
+  if (placement.spread == Spread::kZone && (placement.min_zones < 2 || style == SpreadStyle::kNewest))
+    AddConstraint(spec, constraint(api::kTopologyZone, "ScheduleAnyway"));
   if (placement.spread == Spread::kNode) AddConstraint(spec, constraint(kHostname, "ScheduleAnyway"));
 }
 
@@ -174,13 +219,14 @@ Json RenderTemplate(const api::TenantWorkload& workload, Json pod_template, cons
   Json& labels = ObjectAt(ObjectAt(rendered, "metadata"), "labels");
   labels[std::string(api::kWorkloadLabel)] = workload.meta.key.name;
   labels[std::string(api::kRegionLabel)] = region.meta.key.name;
+  labels.erase(std::string(api::kUncountedLabel));  // of a template that was copied from a pod
 
   Json& spec = ObjectAt(rendered, "spec");
   spec.erase("nodeName");
   // Kubernetes ANDs the nodeSelector with every affinity term; a term of our own would be ORed with the tenant's.
   ObjectAt(spec, "nodeSelector")[std::string(api::kNodeRegionLabel)] = region.meta.key.name;
-  AddZones(spec, workload.placement.zones,
-           workload.kind == api::ChildKind::kDaemonSet && style == SpreadStyle::kOfEachLot);
+  AddZones(spec, workload, style);
+  if (workload.kind == api::ChildKind::kDaemonSet && style == SpreadStyle::kNewest) OutlastTopologyLabels(spec);
   AddSpread(spec, workload, style);
   return rendered;
 }

@@ -25,17 +25,18 @@ struct PodTemplate {
 // kInvalid where the text is no JSON. A template, or a spec in it, that is no object is kept as it is, to be refused.
 Result<PodTemplate> ReadPodTemplate(std::string_view text);
 
-// How our zones and spread constraints are written. What was made in an earlier way keeps it until its workload
+// How our zones and spread constraints are written. What was made in an earlier way keeps it until its template
 // changes, so that an upgrade of the operator replaces no pod; the template of a Job can never change.
 enum class SpreadStyle : std::uint8_t {
-  kOfEachLot,  // pods that are replaced do not count, nor do nodes whose taints keep pods away
-  kOfAllPods,  // earlier: those count
-  kOfAllNodes  // before that: these, too
+  kNewest,     // a full zone keeps no pod waiting; a DaemonSet also selects the kept topology labels
+  kOfEachLot,  // earlier: neither. Pods that are replaced do not count, nor do nodes whose taints keep pods away
+  kOfAllPods,  // before that: those count
+  kOfAllNodes  // at first: these, too
 };
 
 // The template as the child carries it: labels, nodeSelector with the region's label, zones ANDed into each affinity
 // term, topology spread. Without nodeName in any case. Rendering what was rendered changes nothing.
 Json RenderTemplate(const api::TenantWorkload& workload, Json pod_template, const api::SovereignRegion& region,
-                    SpreadStyle style = SpreadStyle::kOfEachLot);
+                    SpreadStyle style = SpreadStyle::kNewest);
 
 }  // namespace rempart::workload

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "operator/api/names.h"
+#include "operator/api/node_marks.h"
 #include "operator/workload/json_access.h"
 #include "src/base/text.h"
 
@@ -32,8 +33,8 @@ struct Known {
 };
 
 std::optional<Known> KnownLabel(std::string_view key, const Place& place, const api::SovereignRegion& region) {
-  if (key == api::kTopologyRegion) return Known{place.region};
-  if (key == api::kTopologyZone) return Known{place.zone};
+  if (key == api::kTopologyRegion || key == api::kKeptTopologyRegion) return Known{place.region};
+  if (key == api::kTopologyZone || key == api::kKeptTopologyZone) return Known{place.zone};
   // A qualified node need not have the old labels; where it has them they say the same as the new ones.
   if (key == api::kLegacyTopologyRegion) return Known{place.region, true, true};
   if (key == api::kLegacyTopologyZone) return Known{place.zone, true, true};

@@ -173,9 +173,10 @@ std::string KeptSelector(const WorkloadObservation& observed) {
 }
 
 // What was made before templates were written as they are now is still what is asked for: pods are replaced when their
-// workload changes, not when the operator does.
+// template changes, not when the operator does.
 void KeepEarlierTemplate(const WorkloadObservation& observed, ChildTerms terms, const Applied& applied,
                          ChildPlan& plan) {
+  plan.earlier_template.clear();
   if (applied.desired_digest.empty() || applied.desired_digest == plan.desired_digest) return;
   const auto pod_template = ReadPodTemplate(observed.workload->template_json);
   if (!pod_template) return;
@@ -192,12 +193,18 @@ void KeepEarlierTemplate(const WorkloadObservation& observed, ChildTerms terms, 
   if (observed.child) {
     as_many_as_before.replicas = observed.child->wanted;
     as_many_as_before.replicas_left_out = false;
-    if (was_applied(as_many_as_before, SpreadStyle::kOfEachLot)) return;
+    if (was_applied(as_many_as_before, SpreadStyle::kNewest)) return;
   }
-  for (const SpreadStyle style : {SpreadStyle::kOfAllPods, SpreadStyle::kOfAllNodes}) {
-    if (!was_applied(*observed.workload, style) && !was_applied(as_many_as_before, style)) continue;
+  for (const SpreadStyle style : {SpreadStyle::kOfEachLot, SpreadStyle::kOfAllPods, SpreadStyle::kOfAllNodes}) {
+    const PodTemplate written{RenderTemplate(*observed.workload, pod_template->judged, *observed.region, style),
+                              pod_template->rest};
+    std::string digest = DigestOf(written.ToText());
+    if (digest != applied.earlier_template && !was_applied(*observed.workload, style) &&
+        !was_applied(as_many_as_before, style))
+      continue;
     auto earlier = render(*observed.workload, style);
     if (!earlier) return;
+    plan.earlier_template = std::move(digest);
     plan.desired = std::move(*earlier);
     plan.desired_digest = DigestOf(plan.desired);
     return;
@@ -241,6 +248,7 @@ bool InStep(const WorkloadObservation& observed, const Applied& applied, const s
 ChildPlan PlanWish(const WorkloadObservation& observed, const Applied& applied, const std::string& known_digest) {
   const api::TenantWorkload& workload = *observed.workload;
   ChildPlan plan;
+  plan.earlier_template = applied.earlier_template;
   if (workload.meta.deleting) return plan;  // the child goes with its owner
   const auto stalled = [&](std::string reason, std::string message) {
     plan.stalled = Why{std::move(reason), std::move(message)};
@@ -347,7 +355,9 @@ ChildPlan PlanChild(const WorkloadObservation& observed, const Applied& applied,
 Applied AppliedAfter(const WorkloadObservation& observed, const ChildPlan& plan, Applied applied) {
   const bool in_step = plan.action == Do::kNothing && !plan.stalled && !plan.waiting && plan.ended == Ended::kNo &&
                        observed.child && observed.region && !observed.workload->meta.deleting;
-  if (in_step) applied.region = observed.region->meta.key.name;
+  if (!in_step) return applied;
+  applied.region = observed.region->meta.key.name;
+  applied.earlier_template = plan.earlier_template;
   return applied;
 }
 

@@ -31,6 +31,7 @@ struct PodPlace {
   bool on_qualified = false;  // its node carries the qualification for the pod's region
   // It should have ended by now, and is still there: its node does not answer.
   bool overdue = false;
+  bool node_is_going = false;  // cordoned, not ready or unreachable
 };
 
 // What applying the child came to, once it was tried in this round.
@@ -102,6 +103,7 @@ struct ChildPlan {
   // What would be tried, and on what: the same attempt gets the same refusal from the server (see HoldOff). "" for
   // kNothing.
   std::string attempt;
+  std::string earlier_template;  // see Applied
 };
 // `applied`: the desired digest and child digest that were last known to belong together (status.child.applied, or the
 // operator's memory).
@@ -109,6 +111,9 @@ struct Applied {
   std::string desired_digest;  // of what we asked for
   std::string child_digest;    // of what the server made of it
   std::string region{};        // that it was asked for in
+  // Digest of the child's pod template, where that is of an earlier SpreadStyle. It is not in the status: after a start
+  // it is found again from `desired_digest`.
+  std::string earlier_template{};
 };
 // What holds after a plan that left the child alone because it was in step; else `applied` as it was.
 Applied AppliedAfter(const WorkloadObservation& observed, const ChildPlan& plan, Applied applied);

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/workload/child.h"
+#include "operator/workload/full_zone.h"
 #include "operator/workload/hands.h"
 #include "operator/workload/json_access.h"
 #include "operator/workload/left_behind.h"
@@ -65,8 +66,8 @@ std::size_t FingerprintOf(const WorkloadObservation& observed, std::uint64_t wor
   if (const auto& profile = observed.profile) add("profile", profile->meta.uid, profile->meta.generation);
   for (const auto& other : observed.other_children) add("child", other->meta.resource_version);
   add(observed.supply_version, observed.waits ? std::string_view(observed.waits->message) : std::string_view());
-  for (const auto& [pod, zone, on_qualified, overdue] : observed.pods)
-    add("pod", pod->meta.resource_version, zone, on_qualified, overdue);
+  for (const auto& [pod, zone, on_qualified, overdue, node_is_going] : observed.pods)
+    add("pod", pod->meta.resource_version, zone, on_qualified, overdue, node_is_going);
   return std::hash<std::string_view>()({text.data(), text.size()});
 }
 
@@ -137,7 +138,7 @@ Result<kube::Outcome> WorkloadReconciler::Reconcile(kube::ReconcileContext& cont
     outcome = TryChild(observed, plan, memory, context);
     if (outcome->error && outcome->error->kind == ErrorKind::kCancelled) return Fail(std::move(*outcome->error));
     if (outcome->child) {
-      applied = {plan.desired_digest, outcome->child->digest, observed.region->meta.key.name};
+      applied = {plan.desired_digest, outcome->child->digest, observed.region->meta.key.name, plan.earlier_template};
       memory.applied = applied;
       if (plan.drifted && outcome->put_back == "") {
         log::Debug("others changed the child where it is left to them",
@@ -155,13 +156,12 @@ Result<kube::Outcome> WorkloadReconciler::Reconcile(kube::ReconcileContext& cont
   if (!held && held.error().kind == ErrorKind::kCancelled) return Fail(Error(held.error()));
   if (auto removed = RemoveOthers(plan, context); !removed) return Fail(std::move(removed.error()));
 
-  std::optional<Duration> look_again;
+  std::optional<Duration> look_again = PassFullZones(observed, context);
   if (!plan.stalled && !plan.waiting && plan.ended == Ended::kNo && !(outcome && outcome->error)) {
     auto looked = LookAtPods(observed, outcome, memory, context);
     if (!looked) return Fail(std::move(looked.error()));
-    look_again = *looked;
     for (const auto other :
-         {ReplaceLeftBehind(observed, context), LookAtClaims(observed, plan, outcome, memory, context)})
+         {*looked, ReplaceLeftBehind(observed, context), LookAtClaims(observed, plan, outcome, memory, context)})
       if (other) look_again = std::min(look_again.value_or(*other), *other);
   }
   if (const auto overdue = NextOverdue(observed.pods, clock_.Now()))
@@ -224,7 +224,11 @@ WorkloadObservation WorkloadReconciler::Observe(const WorkloadPtr& workload) con
   const WallTime now = clock_.Now();
   for (auto& pod : caches_.PodsOfWorkload(workload->meta.key)) {
     PodPlace place;
-    if (const auto node = caches_.nodes.Get({"", pod->node})) place.zone = node->topology_zone;
+    if (const auto node = caches_.nodes.Get({"", pod->node})) {
+      place.zone = node->topology_zone;
+      place.node_is_going = node->unschedulable || node->HasTaint("node.kubernetes.io/not-ready") ||
+                            node->HasTaint("node.kubernetes.io/unreachable");
+    }
     place.on_qualified = caches_.OnQualifiedNode(*pod);
     place.overdue = UntilOverdue(*pod, now).value_or(Duration::max()) <= Duration::zero();
     place.pod = std::move(pod);
@@ -425,6 +429,31 @@ std::optional<Duration> WorkloadReconciler::ReplaceLeftBehind(const WorkloadObse
          std::nullopt});
   }
   return found.look_again;
+}
+
+std::optional<Duration> WorkloadReconciler::PassFullZones(const WorkloadObservation& observed,
+                                                          kube::ReconcileContext& context) {
+  constexpr std::size_t kMostInOneLook = 100;  // each of these writes brings about another look
+  constexpr Duration kLabelAgain = std::chrono::seconds(10);
+  std::vector<PodPtr> pods = PodsToRecount(observed.pods);
+  pods.resize(std::min(pods.size(), kMostInOneLook));
+  std::optional<Duration> look_again;
+  for (const PodPtr& pod : pods) {
+    Json patch;
+    patch["metadata"]["uid"] = pod->meta.uid;
+    patch["metadata"]["labels"][std::string(api::kUncountedLabel)] = pod->uncounted ? Json() : Json("true");
+    const auto reply =
+        api_.Patch(api::kPods, pod->meta.key, kube::PatchType::kMerge, patch.dump(), false, context.stop());
+    if (reply) {
+      if (const auto version = kube::ResourceVersionOf(reply->body)) context.Wrote(caches_.pods, *version);
+    } else if (reply.error().kind != ErrorKind::kNotFound) {
+      log::Warn("a pod cannot be labelled, so pods may wait for a full zone",
+                {{"pod", pod->meta.key.ToString()}, {"error", reply.error()}});
+      look_again = kLabelAgain;
+      if (WorthRetrying(reply.error())) break;  // the others would fare no better
+    }
+  }
+  return look_again;
 }
 
 // Once for each change that is refused: what to do depends on what the change is. The operator has no right to get a

@@ -66,6 +66,8 @@ class WorkloadReconciler {
   std::optional<Duration> PutOff(const StatusPlan& status, Memory& memory) const;
   // Evicts what FindLeftBehind finds; says when to look again.
   std::optional<Duration> ReplaceLeftBehind(const WorkloadObservation& observed, kube::ReconcileContext& context);
+  // Labels what PodsToRecount finds; says when to look again.
+  std::optional<Duration> PassFullZones(const WorkloadObservation& observed, kube::ReconcileContext& context);
   Memory& MemoryOf(const api::TenantWorkload& workload);  // valid as long as the key is being reconciled; needs no lock
   ApplyOutcome TryChild(const WorkloadObservation& observed, const ChildPlan& plan, Memory& memory,
                         kube::ReconcileContext& context);

@@ -163,8 +163,17 @@ TEST_F(BarePodsTest, StayWhereTheRegionOnlyAudits) {
 }
 
 // Its controller makes a pod for each node that the template fits, and an update waits for those that never start.
-TEST_F(BarePodsTest, ADaemonSetIsUpdatedToItsEnd) {
-  Declare("Enforce", {{"images", {{"released", Json::array({kDigest, kOther})}}}});
+class DaemonSetTest : public GateTest, public ::testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(BesideAnotherRegion, DaemonSetTest, ::testing::Bool());
+
+TEST_P(DaemonSetTest, IsUpdatedToItsEnd) {
+  if (GetParam()) {  // its node has no taint
+    MakeNodes({"other"});
+    Create(MakeRegion(region_ + "-other", id_, {Zone("other")}));
+    ASSERT_TRUE(AwaitNodeLabel(NodeName("other"), api::kNodeRegionLabel, region_ + "-other"));
+  }
+  Declare("Enforce", {{"images", {{"released", Json::array({kDigest, kOther})}}},
+                      {"hosting", {{"taintOutsideNodes", GetParam()}}}});
   Json spec = Pod()["spec"];
   spec.erase("nodeSelector");
   const auto agent = [&] {
@@ -247,6 +256,17 @@ TEST_F(BarePodsTest, LoadBalancersLeaveOutNodesAbroadUnlessOthersHaveSome) {
   EXPECT_TRUE(DryRun(rules::probe::kServices, own));
   (void)cluster().Delete(api::kNamespaces, {"", others});
   EXPECT_TRUE(excluded(true));
+}
+
+TEST_F(BarePodsTest, ANamespaceMayLeaveTheSelectorToTheServersOwnPlugin) {
+  Declare("Enforce");
+  Json pod = Pod();
+  pod["spec"].erase("nodeSelector");
+  Must({"kubectl", "label", "namespace", ns_, "rempart.dev/add-selector=false"});
+  EXPECT_TRUE(AwaitServer([&] { return RulesAgainst(api::kPods, pod).contains("RP-103"); }));
+  Must({"kubectl", "annotate", "namespace", ns_,
+        "scheduler.alpha.kubernetes.io/node-selector=" + std::string(api::kNodeRegionLabel) + "=" + region_});
+  EXPECT_TRUE(AwaitServer([&] { return RulesAgainst(api::kPods, pod).empty(); }));
 }
 
 }  // namespace

@@ -197,12 +197,7 @@ TEST_F(OtherHandsTest, ADeploymentIsTakenOverWithoutDowntime) {
   Create(WorkloadOf("shop", "deployment"));
   const Json taken = AwaitWorkload("shop", "Stalled", "True", "NameTaken");
   ASSERT_TRUE(taken.is_object());
-  // As the message says.
-  const std::string says = ConditionOf(taken, "Stalled")["message"];
-  const auto from = says.find("(kubectl annotate") + 1;
-  const auto annotated =
-      RunCommand({"sh", "-c", says.substr(from, says.find(')', from) - from)}, cluster().kubeconfig());
-  ASSERT_EQ(annotated.code, 0) << annotated.output;
+  ASSERT_EQ(RunAsPrinted(ConditionOf(taken, "Stalled")["message"]), 1);
   int fewest = 2;
   const auto ours = cluster().Await(api::kDeployments, {ns_, "shop"}, [&](const Json& d) {
     fewest = std::min(fewest, available(d));
@@ -284,6 +279,37 @@ TEST_F(OtherHandsTest, AChildThatIsTakenBackStaysSuspended) {
   EXPECT_TRUE(cluster().Await(api::kCronJobs, {ns_, "nightly"}, [](const Json& it) {
     return !it["spec"].dump().contains("DECLARED");
   })) << "what the workload declared is not the restorer's";
+}
+
+// redhat-cop/operator-utils#103: who made an object still owns its fields, so that an apply without one leaves it.
+TEST_F(OtherHandsTest, WhatIsNoLongerDeclaredLeavesAChildThatWasTakenOver) {
+  Run("kubectl create deployment shop --image=registry.example/app:1");
+  Run(R"(kubectl patch deployment shop -p '{"spec":{"minReadySeconds":1}}')");
+  Run("kubectl annotate deployment shop rempart.dev/adopt=true");
+  Create(WorkloadOf("shop", "deployment", {{"minReadySeconds", 1}}));
+  ASSERT_TRUE(AwaitWorkload("shop", "Ready", "True").is_object());
+  ASSERT_TRUE(cluster().MergePatch(api::kWorkloads, {ns_, "shop"}, {{"spec", {{"deployment", nullptr}}}}));
+  EXPECT_TRUE(AwaitSeen(api::kDeployments, "shop", [](const Json& d) {
+                return !d["spec"].contains("minReadySeconds");
+              }).is_object());
+}
+
+TEST_F(OtherHandsTest, AJobOfABackupIsTakenBack) {
+  const Json workload = WorkloadOf("once", "job");
+  Create(workload);
+  ASSERT_TRUE(AwaitWorkload("once", "Ready", "True").is_object());
+  Json job = cluster().Get(api::kJobs, {ns_, "once"}).value();
+  Run("kubectl delete tenantworkload/once job/once --ignore-not-found");
+  // The server refuses the old Job's uid, so tools take it out.
+  job["metadata"] = {{"name", "once"}, {"namespace", ns_}, {"labels", job["metadata"]["labels"]}};
+  job["spec"].erase("selector");
+  for (const char* label : {"controller-uid", "batch.kubernetes.io/controller-uid"})
+    job["spec"]["template"]["metadata"]["labels"].erase(label);
+  const auto restored = cluster().Create(job);
+  ASSERT_TRUE(restored) << restored.error().ToString();
+  Create(workload);
+  Json ready = AwaitWorkload("once", "Ready", "True");
+  EXPECT_EQ(ready["status"]["child"]["uid"], (*restored)["metadata"]["uid"]);
 }
 
 }  // namespace

@@ -43,7 +43,8 @@ TEST(Start, ServesHealthAndMetrics) {
     EXPECT_THAT(suite.Serves(index, "health", "/other").value_or("no answer"), EndsWith("404"));
     EXPECT_THAT(suite.Serves(index, "metrics", "/metrics").value_or("no answer"),
                 AllOf(HasSubstr("\nrempart_cached_objects{"), HasSubstr("\nleader_election_master_status{"),
-                      HasSubstr("\nprocess_cpu_seconds_total "), HasSubstr("\nrest_client_requests_total{")))
+                      HasSubstr("# TYPE process_cpu_seconds_total counter\nprocess_cpu_seconds_total "),
+                      HasSubstr("\nrest_client_requests_total{")))
         << index;
   }
 }

@@ -2,8 +2,6 @@
 // anew, and no data is lost.
 #include <gmock/gmock.h>
 
-#include <regex>
-
 #include "operator/rules/probe_objects.h"
 #include "tests/cluster/suite.h"
 
@@ -82,14 +80,7 @@ TEST_F(RemakeTest, AStatefulSetMadeAnewKeepsClaimsThatItsPolicyWouldDelete) {
   const Json stalled = AwaitWorkload("db", "Stalled", "True", "ImmutableField");
   ASSERT_TRUE(stalled.is_object());
   const std::string says = ConditionOf(stalled, "Stalled")["message"];
-  static const std::regex kCommand(R"(\((kubectl [^()]+)\))");
-  int commands = 0;
-  for (std::sregex_iterator it(says.begin(), says.end(), kCommand), end; it != end; ++it, ++commands) {
-    const std::string command = (*it)[1];
-    const auto ran = RunCommand({"sh", "-c", command}, cluster().kubeconfig());
-    EXPECT_EQ(ran.code, 0) << command << "\n" << ran.output;
-  }
-  EXPECT_EQ(commands, 4) << says;
+  EXPECT_EQ(RunAsPrinted(says), 4) << says;
 
   const auto ready = cluster().Await(api::kWorkloads, {ns_, "db"}, [&](const Json& w) {
     return HasCondition(w, "Ready", "True") && ChildOf(w) != before;
@@ -124,6 +115,9 @@ TEST_F(RemakeTest, TheDeletionAloneKeepsTheClaimToo) {
   const auto kept = OwnedClaim(ChildOf(*ready));
   ASSERT_TRUE(kept);
   EXPECT_EQ((*kept)["metadata"]["uid"], (*claim)["metadata"]["uid"]);
+  const Json small = AwaitWorkload("db", "Ready", "True", "VolumesTooSmall");
+  ASSERT_EQ(RunAsPrinted(ConditionOf(small, "Ready").value("message", "")), 1);
+  EXPECT_EQ(OwnedClaim(ChildOf(*ready)).value_or(Json())["spec"]["resources"]["requests"]["storage"], "20Gi");
 }
 
 }  // namespace

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "tests/cluster/suite.h"
 
 namespace rempart::test::spread_test {
 namespace {
 
+using ::testing::Ge;
 using ::testing::Pair;
 using ::testing::UnorderedElementsAre;
 
@@ -33,6 +35,33 @@ class SpreadTest : public ClusterTest {
     std::map<std::string, int> pods;
     for (const auto& node : NodesOfPods("web")) ++pods[node];
     return pods;
+  }
+  // Zones a and b, and c, whose node has no room.
+  void MakeRegionWithAFullZone() {
+    MakeNodes({"a", "b"});
+    Json full = MakeNode(NodeName("c"), id_, Zone("c"), "kwok://" + NodeName("c"));
+    full["status"]["allocatable"]["pods"] = "0";
+    Create(full);
+    MakeRegionOf({"a", "b", "c"});
+    ASSERT_TRUE(AwaitNodes({"a", "b", "c"}));
+  }
+  // Changes the spec, and waits until so many pods are ready with it.
+  bool RunsAfter(const Json& spec, int pods) {
+    return cluster().MergePatch(api::kWorkloads, {ns_, "web"}, {{"spec", spec}}) &&
+           cluster().Await(
+               api::kWorkloads, {ns_, "web"},
+               [&](const Json& w) {
+                 return HasCondition(w, "Ready", "True") &&
+                        w["status"]["observedGeneration"] == w["metadata"]["generation"] &&
+                        w["status"]["ready"] == pods;
+               },
+               90s);
+  }
+  std::set<std::string> Uids() {
+    std::set<std::string> uids;
+    for (const Json& pod : cluster().List(api::kPods, ns_, "rempart.dev/workload").value_or(std::vector<Json>()))
+      if (!pod["metadata"].contains("deletionTimestamp")) uids.insert(pod["metadata"]["uid"].get<std::string>());
+    return uids;
   }
   // By default the scheduler would put all of them on the only node that takes any.
   void ExpectOneOnNodeAAndTheOthersWaiting(int replicas) {
@@ -150,6 +179,67 @@ TEST_F(SpreadTest, ADaemonSetOfOneZoneKeepsItsPodWhileTheZonesLabelIsGone) {
   const auto still = cluster().Get(api::kPods, {ns_, pod["metadata"]["name"].get<std::string>()});
   ASSERT_TRUE(still);
   EXPECT_FALSE((*still)["metadata"].contains("deletionTimestamp"));
+}
+
+// kubernetes/kubernetes#116978: of nine pods two run.
+TEST_F(SpreadTest, AFullZoneKeepsNoneWaiting) {
+  MakeRegionWithAFullZone();
+  Create(WorkloadOf(4, {{"minZones", 2}}));
+  ASSERT_TRUE(RunsAfter(Json::object(), 4));
+  const auto first = Uids();
+  ASSERT_TRUE(RunsAfter({{"replicas", 9}}, 9));
+  EXPECT_THAT(Uids(), ::testing::IsSupersetOf(first));
+  ASSERT_TRUE(RunsAfter({{"template", {{"metadata", {{"annotations", {{"release", "2"}}}}}}}}, 9));
+  EXPECT_THAT(PodsByNode(), UnorderedElementsAre(Pair(NodeName("a"), Ge(3)), Pair(NodeName("b"), Ge(3))));
+}
+
+TEST_F(SpreadTest, BesideAFullZonePodsStillWaitRatherThanRunInOne) {
+  MakeRegionWithAFullZone();
+  Json workload = WorkloadOf(4, {{"minZones", 2}});
+  workload["spec"]["statefulSet"]["podManagementPolicy"] = "Parallel";
+  Create(workload);
+  ASSERT_TRUE(RunsAfter(Json::object(), 4));
+  const int in_a = PodsByNode()[NodeName("a")];
+  Must({"kubectl", "drain", NodeName("b")});
+  EXPECT_TRUE(cluster().AwaitList(api::kPods, ns_, "!rempart.dev/uncounted", [&](const std::vector<Json>& pods) {
+    return std::ranges::count_if(pods, [](const Json& pod) { return HasCondition(pod, "PodScheduled", "False"); }) ==
+           4 - in_a;
+  }));
+  EXPECT_TRUE(AwaitWorkload("web", "Placed", "False", "TooFewZones").is_object());
+  EXPECT_EQ(PodsByNode()[NodeName("a")], in_a);
+}
+
+// NVIDIA/gpu-operator#782. They tolerate every taint, so that only labels say where their pods belong.
+TEST_F(SpreadTest, DaemonSetsThatSelectTopologyNeitherLoseNorGainAPodWhileLabelsAreGone) {
+  MakeNodes({"a", "b"});
+  MakeRegionOf({"a", "b"}, {{"onLoss", {{"gracePeriod", "2m"}, {"deadline", "5m"}}}});
+  ASSERT_TRUE(AwaitNodes({"a", "b"}));
+  std::map<std::string, Json> ways;
+  ways["placement"]["placement"]["zones"] = Json::array({Zone("a")});
+  ways["selector"]["template"]["spec"]["nodeSelector"] = {{api::kTopologyRegion, id_}, {api::kTopologyZone, Zone("a")}};
+  ways["affinity"]["template"]["spec"]["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+      ["nodeSelectorTerms"][0]["matchExpressions"][0] = {
+          {"key", api::kTopologyZone}, {"operator", "In"}, {"values", Json::array({Zone("a")})}};
+  for (const auto& [name, way] : ways) {
+    Json workload = MakeWorkload(ns_, name, region_);
+    workload["spec"]["daemonSet"] = Json::object();
+    workload["spec"]["template"]["spec"]["tolerations"][0]["operator"] = "Exists";
+    workload["spec"].merge_patch(way);
+    Create(workload);
+    ASSERT_TRUE(AwaitWorkload(name, "Ready", "True").is_object()) << name;
+  }
+  const auto before = Uids();
+  ASSERT_EQ(before.size(), ways.size());
+  Must({"kubectl", "label", "node", NodeName("a"), NodeName("b"), "topology.kubernetes.io/zone-",
+        "topology.kubernetes.io/region-"});
+  for (const char* zone : {"a", "b"}) ASSERT_TRUE(AwaitNodeLabel(NodeName(zone), api::kNodeLostRegionLabel, region_));
+  for (const auto& [name, way] : ways) {  // until the controller has looked again
+    ASSERT_TRUE(cluster().MergePatch(api::kDaemonSets, {ns_, name}, {{"spec", {{"revisionHistoryLimit", 3}}}}));
+    ASSERT_TRUE(cluster().Await(api::kDaemonSets, {ns_, name}, [](const Json& set) {
+      return set["status"]["observedGeneration"] == set["metadata"]["generation"];
+    }));
+  }
+  EXPECT_EQ(Uids(), before);
 }
 
 }  // namespace

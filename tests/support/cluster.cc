@@ -299,4 +299,17 @@ Json MakeWorkload(const std::string& ns, const std::string& name, const std::str
   return workload;
 }
 
+std::vector<std::string> CommandsIn(const std::string& message) {
+  std::vector<std::string> commands;
+  for (auto at = message.find("(kubectl "); at != std::string::npos; at = message.find("(kubectl ", at + 1))
+    commands.push_back(message.substr(at + 1, message.find(')', at) - at - 1));
+  return commands;
+}
+
+std::size_t RunAsPrinted(const std::string& message) {
+  const auto commands = CommandsIn(message);
+  for (const std::string& command : commands) Must({"sh", "-c", command});
+  return commands.size();
+}
+
 }  // namespace rempart::test

@@ -118,6 +118,11 @@ CommandResult RunCommand(const std::vector<std::string>& argv, const std::string
 // The same, of a set-up that nothing can go on without: throws std::runtime_error where it fails.
 CommandResult Must(const std::vector<std::string>& argv);
 
+// The commands that a message prints, each in parentheses.
+std::vector<std::string> CommandsIn(const std::string& message);
+// Runs them in their order, as a shell would; how many there were. Throws where one fails.
+std::size_t RunAsPrinted(const std::string& message);
+
 // Writes a kubeconfig of the control plane for a service account of `ns`, with a token of two hours, and gives its path
 // (and its authority's beside it, with ".ca"). Throws where that fails.
 std::string KubeconfigOf(const Cluster& cluster, const std::string& ns, const std::string& service_account);

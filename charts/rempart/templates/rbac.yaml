@@ -183,6 +183,10 @@ rules:
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]
+# The label rempart.dev/uncounted, by which a workload's pods stop waiting for a full zone.
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [patch]
 # The label that names a namespace's region, and the labels of Pod Security that the operator keeps there. A role cannot be
 # held to some labels, or to the namespaces of regions: these are not known by name.
 - apiGroups: [""]

@@ -43,6 +43,7 @@ type Gate struct {
 	Refuses   bool     // bad pods; else it is a baseline
 	Processes []string // that must run for it
 	Workload  bool     // its pods are a TenantWorkload's: they come with the region's node selector
+	ByPlugin  bool     // its namespace leaves the selector to the server's PodNodeSelector
 }
 
 var gates = []Gate{
@@ -52,6 +53,7 @@ var gates = []Gate{
 	{Name: "rempart-large", Region: "large", Refuses: true},
 	{Name: "rempart-mutation", Region: "mutation", Refuses: true},
 	{Name: "rempart-workload", Region: "mutation", Refuses: true, Workload: true},
+	{Name: "rempart-plugin", Region: "mutation", Refuses: true, ByPlugin: true},
 	{Name: "kyverno", Refuses: true, Processes: []string{"kyverno"}},
 	{Name: "gatekeeper-cel", Refuses: true, Processes: []string{"gatekeeper"}},
 	{Name: "gatekeeper-rego", Refuses: true, Processes: []string{"gatekeeper"}},
@@ -277,8 +279,13 @@ func (a *Admission) namespaces(ctx context.Context, c *Cluster) error {
 		if gate.Region != "" {
 			labels["rempart.dev/region"] = gate.Region
 		}
+		annotations := object{}
+		if gate.ByPlugin {
+			labels["rempart.dev/add-selector"] = "false"
+			annotations["scheduler.alpha.kubernetes.io/node-selector"] = "rempart.node-restriction.kubernetes.io/region=" + gate.Region
+		}
 		err := c.API.Send(ctx, "POST", "/api/v1/namespaces", "application/json", mustJSON(object{"apiVersion": "v1", "kind": "Namespace",
-			"metadata": object{"name": gate.namespace(), "labels": labels}}))
+			"metadata": object{"name": gate.namespace(), "labels": labels, "annotations": annotations}}))
 		if err != nil {
 			return err
 		}

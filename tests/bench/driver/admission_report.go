@@ -14,6 +14,7 @@ var serverProcesses = []string{"kube-apiserver", "etcd"}
 
 var gateTitles = map[string]string{"none": "no policy", "floor": "one policy that says `true`", "rempart": "Rempart", "rempart-mutation": "Rempart, selector by mutation",
 	"rempart-workload": "the same, a workload's pod",
+	"rempart-plugin":   "the same, selector by PodNodeSelector",
 	"kyverno":          "Kyverno, CEL", "gatekeeper-cel": "Gatekeeper, CEL", "gatekeeper-rego": "Gatekeeper, Rego"}
 
 func (r *AdmissionResult) title(gate Gate) string {

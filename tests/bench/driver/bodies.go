@@ -66,8 +66,12 @@ func child(i int, uid string) object {
 	selector := object{"matchLabels": object{"rempart.dev/workload": nameOf(i)}}
 	spec := podSpec()
 	spec["nodeSelector"] = object{"rempart.node-restriction.kubernetes.io/region": regionName}
-	spec["topologySpreadConstraints"] = []object{{"maxSkew": 1, "minDomains": 2, "topologyKey": "topology.kubernetes.io/zone",
-		"whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector, "nodeTaintsPolicy": "Honor", "matchLabelKeys": []string{"pod-template-hash"}}}
+	soft := object{"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "ScheduleAnyway",
+		"labelSelector": selector, "nodeTaintsPolicy": "Honor", "matchLabelKeys": []string{"pod-template-hash"}}
+	hard, counted := maps.Clone(soft), maps.Clone(selector)
+	counted["matchExpressions"] = []object{{"key": "rempart.dev/uncounted", "operator": "DoesNotExist"}}
+	maps.Copy(hard, object{"minDomains": 2, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": counted})
+	spec["topologySpreadConstraints"] = []object{hard, soft}
 	return object{"apiVersion": "apps/v1", "kind": "Deployment",
 		"metadata": object{"name": nameOf(i), "namespace": namespaceOf(i), "labels": labels,
 			"ownerReferences": []object{{"apiVersion": "rempart.dev/v1alpha1", "kind": "TenantWorkload", "name": nameOf(i), "uid": uid,

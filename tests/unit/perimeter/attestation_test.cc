@@ -27,9 +27,9 @@ TEST(Attestation, NoneIsNotAttested) {
   const AttestationVerdict verdict =
       Judge(static_cast<const api::NodeAttestation*>(nullptr), Machine(), Policy(), kNow);
   EXPECT_EQ(verdict.attested, Attested::kNotAttested);
-  EXPECT_EQ(
-      verdict.message,
-      "no NodeAttestation names node \"fr-par-1\": have an authority attest it (kubectl rempart attest node fr-par-1)");
+  EXPECT_EQ(verdict.message,
+            "no NodeAttestation names node \"fr-par-1\": have an authority attest it (see kubectl rempart attest node "
+            "fr-par-1 --help)");
   EXPECT_FALSE(verdict.holds());
   EXPECT_FALSE(verdict.Admits(Policy()));
   EXPECT_EQ(verdict.look_again, std::nullopt);
@@ -77,7 +77,7 @@ TEST(Attestation, NamesMustAgree) {
   EXPECT_EQ(
       verdict.message,
       "NodeAttestation attestation-of-fr-par-2: the signed statement names node \"fr-par-1\", this is \"fr-par-2\": "
-      "attest it anew (kubectl rempart attest node fr-par-2)");
+      "attest it anew (see kubectl rempart attest node fr-par-2 --help)");
   verdict = Judged(pointed);
   EXPECT_EQ(verdict.attested, Attested::kWrongNode);
   EXPECT_TRUE(verdict.message.starts_with(
@@ -178,10 +178,10 @@ TEST(Attestation, ToTheNanosecond) {
   EXPECT_EQ(Judged(attestation, Policy(), issued - 1ns).look_again, issued);
   EXPECT_EQ(Judged(attestation, Policy(), expires - 1ns).look_again, expires);
   EXPECT_EQ(Judged(attestation, Policy(), expires).look_again, std::nullopt);
-  EXPECT_EQ(
-      Judged(attestation, Policy(), expires).message,
-      "NodeAttestation attestation-of-fr-par-1: it expired at 2027-01-20T10:23:00Z: attest it anew (kubectl rempart "
-      "attest node fr-par-1)");
+  EXPECT_EQ(Judged(attestation, Policy(), expires).message,
+            "NodeAttestation attestation-of-fr-par-1: it expired at 2027-01-20T10:23:00Z: attest it anew (see kubectl "
+            "rempart "
+            "attest node fr-par-1 --help)");
   EXPECT_EQ(Judged(attestation, Policy(), issued - 1s).message,
             "NodeAttestation attestation-of-fr-par-1: it was issued at 2026-11-21T10:23:00Z, which is still to come: "
             "wait, or set the clock right");
@@ -199,10 +199,10 @@ TEST(Attestation, TheRegionsMaxAgeEndsIt) {
   EXPECT_EQ(Judged(attestation, policy).holds_until, old);
   EXPECT_EQ(Judged(attestation, policy, old - 1ns).attested, Attested::kExpiringSoon);
   EXPECT_EQ(Judged(attestation, policy, old).attested, Attested::kTooOld);
-  EXPECT_EQ(
-      Judged(attestation, policy, old).message,
-      "NodeAttestation attestation-of-fr-par-1: it was issued at 2026-11-21T10:23:00Z, longer ago than "
-      "spec.hosting.attestation.maxAge, which is 720h0m0s: attest it anew (kubectl rempart attest node fr-par-1)");
+  EXPECT_EQ(Judged(attestation, policy, old).message,
+            "NodeAttestation attestation-of-fr-par-1: it was issued at 2026-11-21T10:23:00Z, longer ago than "
+            "spec.hosting.attestation.maxAge, which is 720h0m0s: attest it anew (see kubectl rempart attest node "
+            "fr-par-1 --help)");
   EXPECT_EQ(Judged(attestation, policy, Hosted().expires_at).attested, Attested::kExpired);
   policy.max_age = std::chrono::hours(400'000);  // the longest that a region can say, from the latest issuedAt
   HostingClaim late = Hosted();

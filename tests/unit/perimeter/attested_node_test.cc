@@ -209,9 +209,10 @@ TEST(AttestedRegion, SaysWhatExpiresSoonWellAhead) {
 
   plan = PlanRegion(Seen({one, two}, attestations), kNow + 60s);
   EXPECT_EQ(Expiring(plan)["status"], "True");
-  EXPECT_EQ(Expiring(plan)["message"],
-            "1 node is soon no longer attested: fr-par-2 at 2026-11-22T10:24:30Z; attest them anew (kubectl rempart "
-            "attest node)");
+  EXPECT_EQ(
+      Expiring(plan)["message"],
+      "1 node is soon no longer attested: fr-par-2 at 2026-11-22T10:24:30Z; attest them anew (see kubectl rempart "
+      "attest node --help)");
   EXPECT_EQ(plan.look_again, 30s);
   ASSERT_EQ(plan.events.size(), 2u) << "Ready's, and this one's";
   EXPECT_EQ(plan.events[1].reason, "AttestationsExpiring");

@@ -56,6 +56,8 @@ inline api::Node Node(std::string name, std::string region = "fr-par", std::stri
 inline api::Node Labelled(api::Node node, const std::string& region = "france", const std::string& country = "FR") {
   node.region_label = region;
   node.country_label = country;
+  node.kept_topology_region = node.topology_region;
+  node.kept_topology_zone = node.topology_zone;
   return node;
 }
 
@@ -63,6 +65,8 @@ inline api::Node Labelled(api::Node node, const std::string& region = "france", 
 inline api::Node Lost(api::Node node, const std::string& region = "france", WallTime since = kNow) {
   node.region_label.clear();
   node.country_label.clear();
+  node.kept_topology_region.clear();
+  node.kept_topology_zone.clear();
   node.lost_region_label = region;
   node.lost_since_label = FormatLostSince(since);
   return node;

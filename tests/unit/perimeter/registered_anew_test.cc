@@ -30,10 +30,12 @@ struct Look {
   std::optional<Loss> known = {};
   std::vector<RegionPtr> regions = Ptrs(Region());
   WallTime now = kNow;
+  NodeObservation::Machine machine = {};
 
   NodePlan Plan() const {
     NodeObservation observed{Ptr(node), regions, {}, pods};
     observed.known = known;
+    observed.machine = machine;
     return PlanNode(observed, now);
   }
 };
@@ -165,6 +167,23 @@ TEST(RegisteredAnew, AKubeletCannotConfirmItsNodeByAPod) {
   EXPECT_TRUE(comes_in(Pod("p", "n"))) << "it ran there before";
   EXPECT_FALSE(comes_in(mirror));
   EXPECT_FALSE(comes_in(young));
+}
+
+TEST(RegisteredAnew, AKnownNameConfirmsOnlyTheSameMachine) {
+  using Machine = NodeObservation::Machine;
+  auto region = Region();
+  region.rules.access.node_identity = {"user:cloud"};
+  region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
+  const auto comes_in = [&](Machine machine, const std::vector<PodPtr>& pods) {
+    Look look{MadeAnew(Node("n")), pods, Loss{"france", WallTime::max()}, Ptrs(region), kNow, machine};
+    look.node.taints = {{std::string(api::kUnconfirmedTaint), "true", "PreferNoSchedule", ""}};
+    for (int round = 0; round < 2; ++round) look.node = Patched(look.node, look.Plan().patch);
+    return look.node.region_label == "france";
+  };
+  EXPECT_TRUE(comes_in(Machine::kSame, {}));
+  EXPECT_FALSE(comes_in(Machine::kUnknown, {}));
+  EXPECT_TRUE(comes_in(Machine::kUnknown, Ptrs(Pod("p", "n"))));
+  EXPECT_FALSE(comes_in(Machine::kOther, Ptrs(Pod("p", "n"))));
 }
 
 }  // namespace

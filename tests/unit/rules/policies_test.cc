@@ -134,8 +134,10 @@ TEST(Mutations, DaemonSetsGetTheSelectorThatTheirPodsGet) {
   const Json& rule = mutation->policy["spec"]["matchConstraints"]["resourceRules"][0];
   EXPECT_EQ(rule, Json::parse(R"({"apiGroups": ["apps"], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"],
                                   "resources": ["daemonsets"]})"));
-  EXPECT_EQ(mutation->binding["spec"]["matchResources"],
-            MutationOf(region, test::Context())->binding["spec"]["matchResources"]);
+  // Also in namespaces that opt out for pods: PodNodeSelector does not look at templates.
+  Json of_pods = MutationOf(region, test::Context())->binding["spec"]["matchResources"];
+  of_pods["namespaceSelector"] = NamespaceSelectorOf(region, test::Context());
+  EXPECT_EQ(mutation->binding["spec"]["matchResources"], of_pods);
 }
 
 TEST(Mutations, ANodeThatDescribesItselfIsMarkedWhereTheRegionListsWhoMay) {

@@ -236,5 +236,25 @@ INSTANTIATE_TEST_SUITE_P(
                   },
                   "False Paused", "(kubectl rollout resume deployment/web -n acme"}));
 
+// Pods that are ended first may not come back, and a restart keeps the constraints that the pods have.
+TEST(JudgePlaced, AdvisesARestartOnlyWhereItIsSafeAndHelps) {
+  const auto advice = [](api::ChildKind kind, const char* child_spec, int min_zones_of_pods) {
+    auto workload = test::Workload(kind);
+    workload.placement.min_zones = 2;
+    workload.child_json = child_spec;
+    auto observed = test::Observe(workload);
+    for (const char* name : {"web-0", "web-1"})
+      observed.pods.push_back(test::Changed(test::PodOn(name, "par-1", "fr-par-1"),
+                                            [&](api::Pod& pod) { pod.min_zones = min_zones_of_pods; }));
+    const api::Child child = test::ChildOf(workload);
+    return JudgePlaced(observed, &child).message;
+  };
+  using enum api::ChildKind;
+  EXPECT_THAT(advice(kDeployment, "", 2), HasSubstr("(kubectl rollout restart deployment/web -n acme)"));
+  EXPECT_THAT(advice(kDeployment, "", 0), HasSubstr("any change of spec.template"));
+  EXPECT_THAT(advice(kDeployment, R"({"strategy":{"type":"Recreate"}})", 2), HasSubstr("delete a pod"));
+  EXPECT_THAT(advice(kStatefulSet, "", 2), HasSubstr("delete a pod that no volume holds"));
+}
+
 }  // namespace
 }  // namespace rempart::workload::health_test

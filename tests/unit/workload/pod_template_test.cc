@@ -98,7 +98,11 @@ Json Constraint(const std::string& key, const std::string& unsatisfiable, int mi
                      {"labelSelector", {{"matchLabels", {{"rempart.dev/workload", "web"}}}}}};
   constraint["nodeTaintsPolicy"] = "Honor";
   if (!lot.empty()) constraint["matchLabelKeys"] = Json::array({lot});
-  if (min_domains > 0) constraint["minDomains"] = min_domains;
+  if (min_domains > 0) {
+    constraint["minDomains"] = min_domains;
+    constraint["labelSelector"]["matchExpressions"][0] = {{"key", "rempart.dev/uncounted"},
+                                                          {"operator", "DoesNotExist"}};
+  }
   return constraint;
 }
 
@@ -117,7 +121,7 @@ TEST(RenderTemplate, SpreadsAsAsked) {
       int min_zones;
       Json constraints;
     } const cases[] = {
-        {Spread::kZone, 1, {soft_zone}}, {Spread::kZone, 2, {hard_zone}},
+        {Spread::kZone, 1, {soft_zone}}, {Spread::kZone, 2, {hard_zone, soft_zone}},
         {Spread::kNode, 1, {soft_node}}, {Spread::kNode, 2, {hard_zone, soft_node}},
         {Spread::kNone, 1, nullptr},     {Spread::kNone, 2, {hard_zone}},
     };

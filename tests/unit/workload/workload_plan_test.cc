@@ -479,6 +479,31 @@ TEST(PlanChild, KeepsTheTemplateThatWasMadeEarlierUntilTheWorkloadChanges) {
   }
 }
 
+TEST(PlanChild, KeepsZonesAsTheyWereWrittenEarlier) {
+  for (const Kind kind : {Kind::kDeployment, Kind::kStatefulSet, Kind::kDaemonSet, Kind::kJob}) {
+    auto workload = test::Workload(kind);
+    workload.placement.zones = {"fr-par-1", "fr-par-2"};
+    workload.placement.min_zones = 2;
+    const auto earlier = RenderChild(workload, ReadPodTemplate(workload.template_json).value(), test::Region(),
+                                     {.style = SpreadStyle::kOfEachLot});
+    auto in_step = test::ObserveInStep(workload);
+    ASSERT_NE(in_step.applied.desired_digest, DigestOf(earlier.value()));
+    in_step.applied.desired_digest = DigestOf(*earlier);
+    const ChildPlan first = PlanChild(in_step.observed, in_step.applied);
+    EXPECT_EQ(first.action, Do::kNothing) << *earlier;
+    const Applied known = AppliedAfter(in_step.observed, first, in_step.applied);
+
+    test::Change(in_step.observed, [](auto& w) { w.child_json = R"({"metadata":{"labels":{"team":"a"}}})"; });
+    const ChildPlan beside = PlanChild(in_step.observed, known);
+    EXPECT_EQ(beside.action, Do::kUpdate);
+    EXPECT_EQ(Json::parse(beside.desired)["spec"]["template"], Json::parse(*earlier)["spec"]["template"]);
+
+    test::Change(in_step.observed, [](auto& w) { w.template_json = R"({"spec":{"containers":[{"name":"b"}]}})"; });
+    EXPECT_EQ(PlanChild(in_step.observed, known).desired,
+              RenderChild(*in_step.observed.workload, test::Region()).value());
+  }
+}
+
 TEST(PlanChild, RegionBeingDeletedTakesNoNewChildButKeepsItsOwnRight) {
   auto deleting = test::Region();
   deleting.meta.deleting = true;

@@ -130,8 +130,11 @@ func addSpread(spec *corev1.PodSpec, workload *TenantWorkload) {
 	if zones := ptr.Deref(placement.MinZones, 1); zones >= 2 {
 		hard := constraint
 		hard.WhenUnsatisfiable, hard.MinDomains = corev1.DoNotSchedule, ptr.To(zones)
+		hard.LabelSelector = constraint.LabelSelector.DeepCopy()
+		hard.LabelSelector.MatchExpressions = []metav1.LabelSelectorRequirement{{Key: "rempart.dev/uncounted", Operator: metav1.LabelSelectorOpDoesNotExist}}
 		add(hard)
-	} else if placement.Spread == "Zone" {
+	}
+	if placement.Spread == "Zone" {
 		add(constraint)
 	}
 	if placement.Spread == "Node" {

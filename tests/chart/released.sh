@@ -54,8 +54,8 @@ refused=$(helm template rempart charts/rempart --namespace rempart-system --set 
 [[ $(made) == "$secrets" ]] || fail 'what is refused changes nothing'
 echo 'ok    what renders without looking into the cluster replaces no PIN and no certificate'
 
-commands=$(sed -n '/^    kubectl -n rempart-system patch persistentvolumeclaim/,/^$/ s/^    //p' docs/chart.md)
-[[ $(grep -cE '^(kubectl|helm) ' <<<"$commands") == 3 ]] || fail "docs/chart.md enlarges the volume by three commands: $commands"
+commands=$(sed -n '/^    helm upgrade .* --dry-run=server/,/^$/ s/^    //p' docs/chart.md)
+[[ $(grep -cE '^(kubectl|helm) ' <<<"$commands") == 4 ]] || fail "docs/chart.md enlarges the volume by four commands: $commands"
 kubectl patch storageclass grows --patch '{"allowVolumeExpansion": false}' >/dev/null
 if bash -c "$commands" >/dev/null 2>&1; then fail 'a volume that cannot grow is refused'; fi
 [[ $(parts) == "$before" ]] || fail 'where the volume cannot grow, nothing is changed'

@@ -113,28 +113,23 @@ Bool IsOfThePerimeter(const api::SovereignRegion& region) {
 
 }  // namespace
 
-Rule RegistrationRule(const api::SovereignRegion& region, const RuleContext& context) {
-  const Text place = Object()["metadata"]["labels"][api::kTopologyRegion].AsText();
-  const Text zone = Object()["metadata"]["labels"][api::kTopologyZone].AsText();
-  const RuleContext::Places places = context.places.value_or(RulePlacesOf(region, nullptr));
-  const Bool claims_a_place =
-      places.regions.empty() ? place != "" : In(place, Literal(places.regions)) && In(zone, Literal(places.zones));
+Rule RegistrationRule(const api::SovereignRegion& region) {
   const Bool is_marked = Any(Object()["spec"]["taints"].AsList(), [](const Item& taint) {
     return taint["key"].AsText() == api::kUnconfirmedTaint || taint["key"].AsText() == api::kAwaitsCloudTaint;
   });
   // A kubelet sends its CREATE at each start. Before 1.32 it goes on only if the answer is that the node exists.
   const Bool restarts = In(Object()["metadata"]["name"].AsText(), Params()["spec"]["nodes"].AsMap());
   const std::string flag = fmt::format("--register-with-taints={}=true:PreferNoSchedule", api::kUnconfirmedTaint);
-  return {.id = "RP-202",
-          .gate = Gate::kNodes,
-          .holds = !IsOneOf({"group:system:nodes"}) || IsOneOf(region.rules.access.node_identity) || !claims_a_place ||
-                   is_marked || restarts,
-          .wrong = {"a kubelet's own word does not put its node in the region",
-                    "la parole d'un kubelet ne met pas son nœud dans la région"},
-          .fix = {fmt::format("start the kubelet with {}, or without topology labels", flag),
-                  fmt::format("lancez le kubelet avec {}, ou sans étiquettes de topologie", flag)},
-          .clauses = "SecNumCloud 3.2: 19.2.b",
-          .needs_request = true};
+  return {
+      .id = "RP-202",
+      .gate = Gate::kNodes,
+      .holds = !IsOneOf({"group:system:nodes"}) || IsOneOf(region.rules.access.node_identity) || is_marked || restarts,
+      .wrong = {"a kubelet's own word does not put its node in the region",
+                "la parole d'un kubelet ne met pas son nœud dans la région"},
+      .fix = {fmt::format("start the kubelet with {}, or without topology labels", flag),
+              fmt::format("lancez le kubelet avec {}, ou sans étiquettes de topologie", flag)},
+      .clauses = "SecNumCloud 3.2: 19.2.b",
+      .needs_request = true};
 }
 
 void AddControlRules(const api::SovereignRegion& region, const RuleContext& context, Table& table) {

@@ -243,9 +243,19 @@ std::optional<Policy> DaemonSetPolicyOf(const api::SovereignRegion& region, cons
 
 std::optional<Policy> RegistrationPolicyOf(const api::SovereignRegion& region, const PolicyContext& context) {
   if (region.rules.access.node_identity.empty() || region.attestation.required) return std::nullopt;
-  const Rule rule = RegistrationRule(region, context.rules);
-  return PolicyOf({"registration", {"CREATE"}, GateRequests::Scope::kCluster, Truth(false), {{"", "v1", {"nodes"}}}},
-                  {&rule}, region, context);
+  const Rule rule = RegistrationRule(region);
+  const GateRequests requests{
+      "registration", {"CREATE"}, GateRequests::Scope::kCluster, Truth(false), {{"", "v1", {"nodes"}}}};
+  Policy policy = PolicyOf(requests, {&rule}, region, context);
+  // By a selector and not in the rule: while the parameters are missing, the server refuses all that the binding
+  // selects.
+  const auto at = [](std::string_view label, const std::vector<std::string>& known) {
+    return Json{{"key", label}, {"operator", known.empty() ? "Exists" : "In"}, {"values", known}};
+  };
+  const auto places = context.rules.places.value_or(RulePlacesOf(region, nullptr));
+  policy.binding["spec"]["matchResources"]["objectSelector"]["matchExpressions"] =
+      Json::array({at(api::kTopologyRegion, places.regions), at(api::kTopologyZone, places.zones)});
+  return policy;
 }
 
 std::optional<Policy> MutationOf(const api::SovereignRegion& region, const PolicyContext& context) {

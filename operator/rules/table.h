@@ -43,7 +43,7 @@ Bool IsClusterController();                                // of kube-system, as
 Bool IsControllerManager();  // itself, where its controllers have no accounts of their own
 Bool IsClusterAdmin();       // group system:masters, which RBAC does not hold either
 
-// RP-202 for the creation of a node, see RegistrationPolicyOf.
-Rule RegistrationRule(const api::SovereignRegion& region, const RuleContext& context);
+// RP-202 for the creation of a node at one of the region's places, see RegistrationPolicyOf.
+Rule RegistrationRule(const api::SovereignRegion& region);
 
 }  // namespace rempart::rules

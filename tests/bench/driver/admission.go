@@ -61,6 +61,11 @@ var gates = []Gate{
 
 func (a *Admission) has(region string) bool { return slices.Contains(a.regions, region) }
 
+// needsSelector says whether the gate's region holds pods by its node selector, and not by the taint.
+func (a *Admission) needsSelector(g Gate) bool {
+	return g.Region == "mutation" || g.Region != "" && len(a.regions) > 1
+}
+
 // ours are Rempart's gates, of the regions that there are.
 func ours() (names []string) {
 	for _, gate := range gates {
@@ -546,7 +551,8 @@ func (a *Admission) verdicts(ctx context.Context, c *Cluster, present []Gate) er
 		for _, e := range edits {
 			answer := c.API.Try(ctx, gate.path(), gate.body(e))
 			right := answer.Code == http.StatusCreated
-			if gate.Refuses && e.rule != "" {
+			// A pod that the selector holds may tolerate what it likes.
+			if gate.Refuses && e.rule != "" && (e.rule != "RP-104" || !a.needsSelector(gate)) {
 				right = isRefusal(answer, e.rule)
 			}
 			if !right {

@@ -25,7 +25,7 @@ func (a *Admission) writeCases(ctx context.Context, c *Cluster) error {
 		return o, json.Unmarshal(body, &o)
 	}
 	for i, gate := range gates {
-		if gate.Name != "floor" && gate.Region == "" || gate.Workload {
+		if gate.Name != "floor" && gate.Region == "" || gate.Workload || gate.ByPlugin {
 			continue
 		}
 		gate.Workload = gate.Region == "mutation" || len(a.regions) > 1 // as a pod is when it is judged: with the selector

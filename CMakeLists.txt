@@ -246,7 +246,7 @@ if(REMPART_FUZZ)
   # Instrumented a second time is only what reads bytes from outside, not the libraries as a whole.
   file(GLOB read_by_fuzzers CONFIGURE_DEPENDS src/base/*.cc src/crypto/*.cc src/manifest/*.cc operator/api/*.cc)
   list(FILTER read_by_fuzzers EXCLUDE REGEX "/(log|metrics)\\.cc$")
-  foreach(part api_error base64 decode label_selector mend_json object watch_decoder watch_machine)
+  foreach(part apply api_error base64 decode label_selector mend_json object watch_decoder watch_machine)
     list(APPEND read_by_fuzzers src/kube/${part}.cc)
   endforeach()
   foreach(part checkpoint line segment verify)

@@ -4,21 +4,7 @@
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
 
-name=pages-$$
-state=$(mktemp -d "${TMPDIR:-/tmp}/rempart-pages.XXXXXX")
-operator=
-finish() {
-  local status=$?
-  trap - EXIT
-  [[ -z $operator ]] || kill "$operator" 2>/dev/null || true
-  ((status == 0)) || tail -n 20 "$state/operator.log" 2>/dev/null || true
-  "$ROOT/hack/cluster" down "$name" >/dev/null 2>&1 || true
-  rm -rf "$state"
-  exit "$status"
-}
-trap finish EXIT
-trap 'exit 130' INT TERM
-trap 'say "pages: line $LINENO failed: $BASH_COMMAND"' ERR
+source "$(dirname "${BASH_SOURCE[0]}")/own_cluster.sh" pages
 
 # printed PAGE BEGINNING [LINES]: what the page prints from there to the end of the block, or to the closing backtick
 printed() {
@@ -28,7 +14,6 @@ printed() {
 }
 run() { [[ $1 ]] && say "\$ $1" && bash -e -o pipefail -c "$1"; }
 follow() { run "$(printed "$@")"; }
-becomes() { kubectl wait "$1" --for="jsonpath={$2}=$3" --timeout=60s "${@:4}"; }
 none() { [[ -z $(kubectl get "$@" -o name) ]]; }
 start_operator() {
   POD_NAMESPACE=rempart-system rempart-operator --leader-elect=false --metrics-addr 0 --health-addr 0 >>operator.log 2>&1 &

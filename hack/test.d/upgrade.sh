@@ -11,22 +11,8 @@ if ! our_git cat-file -e "$BEFORE" 2>/dev/null; then
   exit
 fi
 
-name=upgrade-$$
-state=$(mktemp -d "${TMPDIR:-/tmp}/rempart-upgrade.XXXXXX")
-operator=
-finish() {
-  local status=$?
-  trap - EXIT
-  [[ -z $operator ]] || kill "$operator" 2>/dev/null || true
-  ((status == 0)) || tail -n 20 "$state/operator.log" 2>/dev/null || true
-  "$ROOT/hack/cluster" down "$name" >/dev/null 2>&1 || true
-  rm -rf "$state"
-  exit "$status"
-}
-trap finish EXIT
-trap 'exit 130' INT TERM
+source "$(dirname "${BASH_SOURCE[0]}")/own_cluster.sh" upgrade
 
-becomes() { kubectl wait "$1" --for="jsonpath={$2}=$3" --timeout=60s "${@:4}"; }
 # The pods that are neither on a node of the region nor on their way off one.
 strays() {
   kubectl get pods -n acme -o json \

@@ -157,6 +157,13 @@ spec:
                 items:
                   type: object
                   required: [key]
+                  x-kubernetes-validations:
+                  - rule: has(self.values) || !has(oldSelf.values)
+                    fieldPath: .values
+                    reason: FieldValueForbidden
+                    message: >-
+                      removing the last value would allow every value; keep one, or remove the label's entry and add it again
+                      without values in a second update
                   properties:
                     key:
                       description: >-

@@ -58,6 +58,9 @@ bool IsIdentity(std::string_view text) {
   return text.size() <= kMaxText && (text.starts_with("group:") || text.starts_with("user:")) && !text.ends_with(':');
 }
 
+// "nobody" has neither prefix, so no user or group matches it.
+bool IsIdentityOrNobody(std::string_view text) { return text == "nobody" || IsIdentity(text); }
+
 bool IsDigest(std::string_view text) {
   return text.size() == 71 && text.starts_with("sha256:") &&
          text.substr(7).find_first_not_of("0123456789abcdef") == std::string_view::npos;
@@ -119,6 +122,7 @@ const TextRule kCidrRule{IsCidr, "a CIDR range like 10.0.0.0/8 or fd00::/8"};
 const TextRule kRegistryRule{IsRegistry,
                              "a registry like registry.example, registry.example:5000 or registry.example/team"};
 const TextRule kIdentityRule{IsIdentity, "group:<name> or user:<name>"};
+const TextRule kExecIdentityRule{IsIdentityOrNobody, "group:<name>, user:<name> or nobody"};
 const TextRule kDigestRule{IsDigest, "a digest: sha256: and 64 hexadecimal digits in lower case"};
 const TextRule kNetworkRule{IsNetwork, "a CIDR range like 10.0.0.0/8 or fd00::/8, without bits beyond its mask"};
 const TextRule kAnnotationRule{IsAnnotation, "the key of an annotation, of at most 317 characters"};
@@ -303,7 +307,7 @@ RegionRules ReadRegionRules(const Field& spec, SpecReader& reader) {
   if (const Field at = spec["keys"]; reader.Object(at, Need::kOptional)) rules.keys = ReadKeys(at, reader);
   if (const Field at = spec["access"]; reader.Object(at, Need::kOptional)) {
     rules.access.admins = Names(at["admins"], reader, kIdentityRule);
-    rules.access.exec = Names(at["exec"], reader, kIdentityRule);
+    rules.access.exec = Names(at["exec"], reader, kExecIdentityRule);
     rules.access.node_identity = Names(at["nodeIdentity"], reader, kIdentityRule);
   }
   return rules;

@@ -1,5 +1,5 @@
 // RP-7xx: who may change the perimeter itself, and who may step into a pod. Each only where the region lists who: an
-// empty list leaves the matter to RBAC.
+// empty list leaves the matter to RBAC, which is why the CRD denies an update that removes the last entry.
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
@@ -111,6 +111,14 @@ Bool IsOfThePerimeter(const api::SovereignRegion& region) {
           NameOfTheObject() == If(kind == "HostingProfile", Literal(region.profile), Literal(region.meta.key.name)));
 }
 
+// The fix that RP-703 and RP-704 name. The entry "nobody" only keeps these rules in force.
+Sentence AskForExec(std::vector<std::string> identities) {
+  std::erase(identities, "nobody");
+  if (!identities.empty()) return AskOneOf(identities);
+  return {"spec.access.exec allows nobody: ask the region's admins to add you",
+          "spec.access.exec n'autorise personne : demandez aux administrateurs de la région de vous y ajouter"};
+}
+
 }  // namespace
 
 Rule RegistrationRule(const api::SovereignRegion& region) {
@@ -164,14 +172,14 @@ void AddControlRules(const api::SovereignRegion& region, const RuleContext& cont
                      .gate = Gate::kAccess,
                      .holds = may_exec,
                      .wrong = wrong,
-                     .fix = AskOneOf(access.exec),
+                     .fix = AskForExec(access.exec),
                      .clauses = kAdministrators,
                      .needs_request = true});
     table.push_back({.id = "RP-704",
                      .gate = Gate::kPods,
                      .holds = Request()["subResource"].AsText() != "ephemeralcontainers" || may_exec,
                      .wrong = wrong,
-                     .fix = AskOneOf(access.exec),
+                     .fix = AskForExec(access.exec),
                      .clauses = kAdministrators,
                      .needs_request = true});
   }

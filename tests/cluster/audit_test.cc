@@ -213,7 +213,8 @@ TEST_F(AuditTest, WritesReportsOfTheCluster) {
   EXPECT_EQ(AwaitReport(audit::kClusterReports, key, 0).value("results", Json::array()), Json::array());
 
   // Where no rule is about such objects any more.
-  ASSERT_TRUE(cluster().MergePatch(api::kRegions, {"", region_}, {{"spec", {{"storage", nullptr}}}}));
+  ASSERT_TRUE(cluster().MergePatch(api::kRegions, {"", region_},
+                                   {{"spec", {{"storage", nullptr}, {"unrestricted", Json::array({"storage"})}}}}));
   EXPECT_TRUE(cluster().Await(audit::kClusterReports, key, [](const Json& now) { return now.is_null(); }));
 }
 

@@ -409,8 +409,9 @@ TEST_F(GateTest, ExemptNamespacesAreLeftAlone) {
 
 TEST_F(GateTest, FollowsTheRegion) {
   Declare("Enforce");
-  ASSERT_TRUE(
-      cluster().MergePatch(api::kRegions, {"", region_}, {{"spec", {{"network", nullptr}, {"enforcement", "Audit"}}}}));
+  ASSERT_TRUE(cluster().MergePatch(
+      api::kRegions, {"", region_},
+      {{"spec", {{"network", nullptr}, {"unrestricted", Json::array({"network"})}, {"enforcement", "Audit"}}}}));
   EXPECT_TRUE(cluster().Await(api::kAdmissionPolicies, {"", api::GateObjectName(region_, "services")},
                               [](const Json& now) { return now.is_null(); }))
       << "what the region no longer asks for goes";

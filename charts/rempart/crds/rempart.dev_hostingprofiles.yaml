@@ -181,6 +181,11 @@ spec:
                   required:
                   - key
                   type: object
+                  x-kubernetes-validations:
+                  - fieldPath: .values
+                    message: removing the last value would allow every value; keep one, or remove the label's entry and add it again without values in a second update
+                    reason: FieldValueForbidden
+                    rule: has(self.values) || !has(oldSelf.values)
                 maxItems: 8
                 type: array
                 x-kubernetes-list-map-keys:

@@ -177,6 +177,14 @@ TEST(RegionRules, RefusesWhatTheSchemaWould) {
     EXPECT_TRUE(Invalid(rules).starts_with(field)) << rules << ": " << Invalid(rules);
 }
 
+TEST(RegionRules, AcceptsNobodyForExecOnly) {
+  const Json nobody = Json::array({"nobody"});
+  EXPECT_EQ(Invalid({{"access", {{"exec", nobody}}}}), "");
+  EXPECT_EQ(Region({{"access", {{"exec", nobody}}}}).rules.access.exec, std::vector<std::string>{"nobody"});
+  EXPECT_TRUE(Invalid({{"access", {{"admins", nobody}}}}).starts_with("spec.access.admins[0]: "));
+  EXPECT_TRUE(Invalid({{"access", {{"nodeIdentity", nobody}}}}).starts_with("spec.access.nodeIdentity[0]: "));
+}
+
 // A selector that matches nothing for a typo would say that the region's namespaces have all left it.
 TEST(RegionRules, RefusesASelectorThatTheServerWould) {
   const auto expressions = [](const Json& expression) {

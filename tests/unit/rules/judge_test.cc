@@ -710,6 +710,20 @@ TEST(Requests, WhoMayDoWhat) {
   EXPECT_EQ(Found({Gate::kPods, &changed, &pod, &request}), "RP-704");
 }
 
+TEST(Requests, TheExecEntryNobodyMatchesNoOne) {
+  const auto denied = [](const std::vector<std::string>& allowed, const std::string& user) {
+    auto region = test::Region();
+    region.rules.access.exec = allowed;
+    const Json options = Json::object(), request = test::RequestBy(user, {"nobody", "system:masters"}, "CONNECT");
+    return !JudgeIn(region, {Gate::kAccess, &options, nullptr, &request}).empty();
+  };
+  EXPECT_TRUE(denied({"nobody"}, "alice"));
+  EXPECT_TRUE(denied({"nobody"}, "nobody"));
+  EXPECT_TRUE(denied({"nobody", "user:alice"}, "bob"));
+  EXPECT_FALSE(denied({"nobody", "user:alice"}, "alice"));
+  EXPECT_FALSE(denied({}, "bob")) << "a stored empty list leaves exec to RBAC";
+}
+
 // A pod that was there before the rules must be able to end.
 TEST(Judge, WhatLeavesTheSpecAloneIsLetThrough) {
   Json before = test::Pod();

@@ -1,5 +1,5 @@
 # The image of the operator and of the key service: both programs, the libraries they load (with SoftHSM, for those who have
-# no HSM), and nothing else; no shell, no package manager, not root.
+# no HSM) and the public CA certificates; no shell, no package manager, not root.
 #
 #   docker build --build-arg COMMIT="$(git rev-parse --short HEAD)" -t registry.example/rempart/rempart-operator:0.1.0 .
 #
@@ -13,7 +13,7 @@ WORKDIR /src
 COPY hack/packages hack/
 RUN apt-get update \
  && awk '$1 == "cpp" && $4 !~ /^(hack\/verify|tests|micro-benchmarks)/ {print $2}' hack/packages \
-    | xargs apt-get install -y --no-install-recommends \
+    | xargs apt-get install -y --no-install-recommends ca-certificates \
  && rm -rf /var/lib/apt/lists/*
 COPY . .
 ARG COMMIT=unknown

@@ -124,14 +124,16 @@ def installed(package: str) -> dict[str, str]:
 
 def parts(root: Path, name: str, version: str, commit: str, when: int) -> Json:
     """Which packages are in the image, or compiled into its programs."""
-    libraries = [fields(path.read_text()) for path in sorted((root / "var/lib/dpkg/status.d").iterdir())]
+    present = [fields(path.read_text()) for path in sorted((root / "var/lib/dpkg/status.d").iterdir())]
+    data = [one for one in present if one["Architecture"] == "all"]
+    libraries = [one for one in present if one not in data]
     compiled = [installed(package) for package in COMPILED_IN]
     first = {
         "SPDXID": "SPDXRef-rempart", "name": "rempart", "versionInfo": version, "downloadLocation": "NOASSERTION",
         "filesAnalyzed": False, "licenseDeclared": "Apache-2.0", "licenseConcluded": "Apache-2.0", "copyrightText": "NOASSERTION",
     }  # fmt: skip
     packages, relations = [first], [("SPDXRef-DOCUMENT", "DESCRIBES", "SPDXRef-rempart")]
-    for relation, found in (("DYNAMIC_LINK", libraries), ("STATIC_LINK", compiled)):
+    for relation, found in (("DYNAMIC_LINK", libraries), ("STATIC_LINK", compiled), ("CONTAINS", data)):
         for one in found:
             spdx = "SPDXRef-" + re.sub(r"[^A-Za-z0-9.-]", "-", one["Package"])
             packages.append({

@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# Tests the file system that the Dockerfile and hack/package put into the image, under chroot.
+#
+# Usage: hack/test.d/image.sh BIN_DIR
+set -euo pipefail
+source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
+
+enter=("$(command -v chroot)")
+((EUID == 0)) || enter=(unshare --map-root-user "${enter[@]}")
+if ! "${enter[@]}" / true; then
+  say 'image: chroot needs root or user namespaces'
+  exit 77
+fi
+
+state=$(mktemp -d "${TMPDIR:-/tmp}/rempart-image.XXXXXX")
+trap 'rm -rf "$state"' EXIT
+root=$state/root
+public=(/usr/share/ca-certificates/mozilla/*.crt)
+in_image() { env -i "${enter[@]}" "$root" "/usr/bin/$1" "${@:2}"; }
+
+# openssl is added for this test: it loads the same libcrypto as the programs, with the same default paths.
+"$ROOT/hack/image-root" "$root" "$1/rempart-operator" "$1/rempart-keys" /usr/lib/softhsm/libsofthsm2.so /usr/bin/openssl
+in_image rempart-operator --version
+mkdir -p "$root/etc/softhsm" "$root/tmp/tokens"
+say 'directories.tokendir = /tmp/tokens' >"$root/etc/softhsm/softhsm2.conf"
+say 12345678 >"$root/tmp/pin"
+in_image rempart-keys prepare-token --hsm-pin-file /tmp/pin
+
+cp /usr/share/ca-certificates/mozilla/ISRG_Root_X1.crt "$root/tmp/root.pem"
+in_image openssl verify /tmp/root.pem || die "OpenSSL in the image does not trust Let's Encrypt's root"
+[[ $(grep -c 'BEGIN CERTIFICATE' "$root/etc/ssl/certs/ca-certificates.crt") == "${#public[@]}" ]] ||
+  die "the image's CAs are not those of the package ca-certificates"
+[[ -z $(find "$root/etc/ssl" "$root/usr/lib/ssl" ! -perm -o=r) ]] || die "the image's user cannot read the CA certificates"
+
+SOURCE_DATE_EPOCH=0 /usr/bin/python3 -B "$ROOT/hack/package.d/image.py" --root "$root" --dockerfile "$ROOT/Dockerfile" \
+  --version 0 --commit 0 --name test:0 --out "$state/image"
+jq -e 'any(.packages[]; .name == "ca-certificates")' "$state/image.spdx.json" || die 'the SBOM does not list ca-certificates'
+say "image: both programs run in it, and it trusts the ${#public[@]} public CAs and no other"

@@ -13,6 +13,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 BASE = "c21a263e05468f333b4710b97ff4489e33cd1aa6"
+# `hack/verify --fast` runs clang-tidy only over what is new or changed since this later commit.
+FAST_TIDY_BASE = "5fd6c02099d645ecd01dc9e66474e459e51afa13"
 PLACE = re.compile(r"^\s*(#\s*include\b.*|(using )?namespace\b.*)$|(^|\s)//.*$", re.MULTILINE)
 
 
@@ -23,8 +25,8 @@ def git(*arguments: str, may_fail: bool = False) -> str:
     return run.stdout if run.returncode == 0 else ""
 
 
-def has_base() -> bool:
-    return git("cat-file", "-t", BASE, may_fail=True) != ""
+def has_base(base: str) -> bool:
+    return git("cat-file", "-t", base, may_fail=True) != ""
 
 
 def essence(path: str, text: str) -> str:
@@ -34,9 +36,9 @@ def essence(path: str, text: str) -> str:
     return re.sub(r"\b[a-z][a-z0-9_]*::|\s+", "", PLACE.sub("", text))
 
 
-def since_base() -> dict[str, str]:
-    """{path now: path in BASE, "" where it had none} of all that differs from BASE, in place or content."""
-    fields = iter(git("diff", "-z", "--name-status", "--find-renames=40%", "-l10000", BASE).split("\0"))
+def since_base(base: str) -> dict[str, str]:
+    """{path now: path in base, "" where it had none} of all that differs from base, in place or content."""
+    fields = iter(git("diff", "-z", "--name-status", "--find-renames=40%", "-l10000", base).split("\0"))
     result = {}
     for status in fields:
         if status.startswith("R"):
@@ -48,9 +50,9 @@ def since_base() -> dict[str, str]:
     return result
 
 
-def changed(now: str, then: str) -> bool:
+def changed(now: str, then: str, base: str) -> bool:
     text = (ROOT / now).read_text(encoding="utf-8", errors="replace")
-    return essence(now, text) != essence(then, git("cat-file", "blob", f"{BASE}:{then}"))
+    return essence(now, text) != essence(then, git("cat-file", "blob", f"{base}:{then}"))
 
 
 def all_files(*patterns: str) -> set[str]:
@@ -59,16 +61,16 @@ def all_files(*patterns: str) -> set[str]:
     return {name for name in names if name and (ROOT / name).is_file()}
 
 
-def new_code(*patterns: str, added_only: bool = False) -> set[str]:
+def new_code(*patterns: str, added_only: bool = False, base: str = BASE) -> set[str]:
     """Paths of new and changed files, relative to the root."""
     files = all_files(*patterns)
-    if not has_base():
+    if not has_base(base):
         return files
-    differing = since_base()
+    differing = since_base(base)
     differing |= dict.fromkeys(git("ls-files", "-z", "--others", "--exclude-standard").split("\0"), "")
     return {
         name for name in files & differing.keys()
-        if not differing[name] or (not added_only and changed(name, differing[name]))
+        if not differing[name] or (not added_only and changed(name, differing[name], base))
     }
 
 

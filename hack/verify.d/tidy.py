@@ -5,7 +5,8 @@ A header is looked at in the sources that include it; a new one that none of the
 that passed is not looked at again until it, a header of ours that it includes, a .clang-tidy, the tool or the compiler's
 command changes: stamps named after a hash of all these are kept in the cache folder, for every checkout.
 
-Usage: tidy.py [--new] CLANG_TIDY BUILD_DIR STAMPS       --new: only what new_code.py names; exit status 1 when a check failed
+Usage: tidy.py [--new] CLANG_TIDY BUILD_DIR STAMPS       exit status 1 when a check failed
+  --new  only what is new or changed since FAST_TIDY_BASE of new_code.py
 """
 import hashlib
 import json
@@ -19,7 +20,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
-from new_code import BASE, ROOT, all_files, has_base, new_code
+from new_code import BASE, FAST_TIDY_BASE, ROOT, all_files, has_base, new_code
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 PRECOMPILED = re.compile(
@@ -148,9 +149,11 @@ def main() -> int:
     program, build, stamps = sys.argv[-3:]
     Path(stamps).mkdir(parents=True, exist_ok=True)
     tidy = Tidy(program, without_precompiled(Path(build).resolve()), Path(stamps), new_code("*.cc", "*.h"))
-    if not has_base():
-        print(f"this clone does not have {BASE[:12]}, since which code is to be clean: every file is looked at")
-    files = files_to_check(tidy.new, only_new)
+    base = FAST_TIDY_BASE if only_new else BASE
+    if not has_base(base):
+        print(f"this clone does not have {base[:12]}, since which code is to be clean: every file is looked at")
+    # Which findings count does not depend on --new, so both kinds of run share their stamps.
+    files = files_to_check(new_code("*.cc", "*.h", base=base) if only_new else tidy.new, only_new)
     todo = []
     for name in files:
         if tidy.stamp(name).exists():

@@ -62,13 +62,13 @@ write_program() {
   chmod +x "$1"
 }
 
-# write_service FOLDER: FOLDER/start becomes the service, which listens where KEYS_ADDRESS says; `FOLDER/jwt friend` prints that pod's
+# write_service FOLDER [BUILD_DIR]: FOLDER/start becomes the service, which listens where KEYS_ADDRESS says; `FOLDER/jwt friend` prints that pod's
 # token, and FOLDER/token one that has logged in. The HSM and the certificate are those of the folder above.
 write_service() {
   local above=${1%/*}
   mkdir -p "$1/state"
   write_program "$1/start" <<EOF
-exec env SOFTHSM2_CONF='$above/softhsm2.conf' KUBECONFIG='$KUBECONFIG' '$ROOT/build/bin/rempart-keys' serve --region france \\
+exec env SOFTHSM2_CONF='$above/softhsm2.conf' KUBECONFIG='$KUBECONFIG' '${2:-$ROOT/build}/bin/rempart-keys' serve --region france \\
   --listen "\$KEYS_ADDRESS" --tls-cert-file '$above/ca.pem' --tls-key-file '$above/key.pem' --state-dir '$1/state' \\
   --hsm-token rempart --hsm-pin-file '$above/pin' --metrics-addr 0 --health-addr 0
 EOF

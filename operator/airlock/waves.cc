@@ -145,8 +145,7 @@ class Round {
     for (Turn& turn : turns_) {
       const bool started =
           (turn.was == State::kRollingOut || turn.was == State::kPaused) && !turn.release->before.waves.empty();
-      const bool begun = started || in_use_.contains(turn.name());
-      if (current_ == nullptr && newer(turn) && begun) current_ = &turn;
+      if (current_ == nullptr && newer(turn) && started) current_ = &turn;
     }
     if (current_ != nullptr || GoesBack()) return;
     for (Turn& turn : turns_)

@@ -142,6 +142,7 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   child.region_label = KnownText(metadata["labels"][kRegionLabel]);
   child.node_selector_region = KnownText(pod_spec["nodeSelector"][kNodeRegionLabel]);
   child.sets_node_name = !KnownText(pod_spec["nodeName"]).empty();
+  child.image_digests = ReadImageDigests(pod_spec);
   const kube::View labels = metadata["labels"];
   if (!child.controller_is_workload && !adopt && !labels[kWorkloadLabel]) return child;
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/api/images.h"
 #include "operator/api/names.h"
 #include "operator/api/tenant_workload.h"
 #include "src/base/result.h"
@@ -148,10 +149,11 @@ struct Child {
   bool past_deadline = false;
   // StatefulSet that brings its template to one pod after the other: the revision of that; else "".
   std::string revision;
-  bool started = false;    // Job: its controller has looked at it
-  bool complete = false;   // Job: Complete=True
-  bool suspended = false;  // Job, CronJob
-  bool paused = false;     // Deployment: its rollout is held
+  bool started = false;                    // Job: its controller has looked at it
+  bool complete = false;                   // Job: Complete=True
+  bool suspended = false;                  // Job, CronJob
+  bool paused = false;                     // Deployment: its rollout is held
+  std::vector<std::string> image_digests;  // of its template, sorted; read of all objects
 };
 Result<Child> DecodeChild(ChildKind kind, kube::View object);
 

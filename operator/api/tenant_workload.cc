@@ -190,6 +190,7 @@ Result<TenantWorkload> DecodeTenantWorkload(kube::View object) {
   const bool scales = workload.kind == ChildKind::kDeployment || workload.kind == ChildKind::kStatefulSet;
   workload.replicas_left_out = scales && !DeclaresReplicas(object);
   workload.invalid = std::move(reader).TakeProblem();
+  workload.release = KnownText(object["status"]["release"]);
   workload.status_json = StatusText(object["status"]);
   return workload;
 }

@@ -51,6 +51,7 @@ struct TenantWorkload {
   std::optional<UpdateSource> update;  // not given: the template's own images
   std::string invalid;                 // as in SovereignRegion
   std::string status_json;             // status as it stands, compact; "" for none
+  std::string release;                 // status.release, which tenants cannot write
 };
 
 // Any legal JSON gives a workload, perhaps an invalid one; only unreadable metadata is an error. What the schema would

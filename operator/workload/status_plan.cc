@@ -287,6 +287,7 @@ bool CanWait(const Json& before, const Json& after) {
   const auto uid = [](const Json& status) { return TextAt(Member(status, "child"), "uid"); };
   return !is_news("Ready") && !is_news("Placed") && !is_news("Stalled") &&
          StateOf(before, "Reconciling").status == StateOf(after, "Reconciling").status && uid(before) == uid(after) &&
+         TextAt(&before, "release") == TextAt(&after, "release") &&
          before.value("observedGeneration", Json()) == after.value("observedGeneration", Json());
 }
 
@@ -340,6 +341,12 @@ StatusPlan PlanStatus(const WorkloadObservation& observed, const ChildPlan& plan
     // held all the same.
     status["child"] = before["child"];
   }
+  if (child && workload.update) {
+    // The child's annotation only confirms what the operator assigned: a tenant can write it.
+    const bool assigned = !observed.waits && child->release == observed.release;
+    if (const std::string& release = assigned ? observed.release : workload.release; !release.empty())
+      status["release"] = release;
+  }
   const Json* conditions_before = Member(before, "conditions");
   status["conditions"] =
       api::ConditionsJson({ToCondition("Ready", verdicts.ready), ToCondition("Placed", verdicts.placed),
@@ -348,7 +355,7 @@ StatusPlan PlanStatus(const WorkloadObservation& observed, const ChildPlan& plan
 
   result.can_wait = before.is_object() && CanWait(before, status);
   result.events = Events(observed, plan, outcome, verdicts.stalled, before);
-  result.status_patch = kube::StatusPatch(before, std::move(status), {"nodes", "child", "selector"});
+  result.status_patch = kube::StatusPatch(before, std::move(status), {"nodes", "child", "selector", "release"});
   if (outcome) {
     const auto hold_off = HoldOff(*outcome);
     if (hold_off && *hold_off != Duration::max()) result.look_again = hold_off;

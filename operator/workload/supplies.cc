@@ -90,6 +90,13 @@ bool HasOwnImages(const api::TenantWorkload& workload) {
   });
 }
 
+bool HasImagesOf(const api::Child& child, const api::UpdateSource& update, const api::Release& release) {
+  return std::ranges::all_of(update.images, [&](const api::UpdateSource::Image& one) {
+    const auto image = std::ranges::find(release.images, one.image, &api::ReleaseImage::name);
+    return image != release.images.end() && std::ranges::binary_search(child.image_digests, image->digest);
+  });
+}
+
 std::string AccountOf(const api::TenantWorkload& workload) {
   const auto pod_template = ParseJson(workload.template_json);
   const std::string account = pod_template ? TextAt(Member(*pod_template, "spec"), "serviceAccountName") : "";
@@ -137,7 +144,11 @@ Supplied Supplies::For(std::shared_ptr<const api::TenantWorkload> workload, cons
   std::string registry;
   if (const auto& update = workload->update) {
     const auto planned = given ? given(workload->meta.key) : std::nullopt;
-    const std::string name = planned && !planned->empty() ? *planned : child != nullptr ? child->release : "";
+    std::string name = planned.value_or("");
+    if (name.empty() && child != nullptr) name = workload->release;
+    // Earlier operators wrote the annotation alone. A tenant can write it too, so it never changes an image.
+    const bool by_annotation = name.empty() && child != nullptr && !child->release.empty();
+    if (by_annotation) name = child->release;
     from = release && !name.empty() ? release(name) : nullptr;
     const auto through = airlock ? airlock(update->airlock) : nullptr;
     // The workload may have moved to another channel or region since: then it keeps what it runs until there is a
@@ -150,6 +161,8 @@ Supplied Supplies::For(std::shared_ptr<const api::TenantWorkload> workload, cons
       if (!from || !through)
         return wait("ReleaseMissing", fmt::format("there is no {}: what runs stays as it is",
                                                   from ? "Airlock " + update->airlock : "Release " + name));
+      if (from->released_into != region || (by_annotation && (planned || !HasImagesOf(*child, *update, *from))))
+        return wait("WaitsForRelease", WhyNone(*workload, region, through.get()));
       registry = through->registry;
       supplied.release = name;
     }

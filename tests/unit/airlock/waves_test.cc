@@ -52,6 +52,19 @@ TEST(Waves, WhatIsNotAdmittedGoesNowhere) {
   EXPECT_EQ(channel.StateOf("1.0.0"), State::kPending);
 }
 
+TEST(Waves, WhatAWorkloadRunsStartsAndSupersedesNothing) {
+  for (const bool approved : {false, true}) {
+    Simulation channel = AfterOneRelease();
+    channel.Release("1.1.0");
+    channel.RunUntil(kStart + 30h + 30min);
+    channel.Release("2.0.0").admitted = approved;
+    const Follower eager{.key = {"other", "eager"}, .wave = 1, .made = true, .runs = "web-2.0.0", .ready = true};
+    const ChannelPlan plan = PlanChannel(channel.waves, channel.releases, {eager}, channel.now);
+    EXPECT_EQ(plan.releases.at("web-1.1.0").state, State::kRollingOut);
+    EXPECT_EQ(plan.releases.at("web-2.0.0").state, approved ? State::kWaiting : State::kPending);
+  }
+}
+
 TEST(Waves, ABrokenCanaryGoesBack) {
   Simulation channel = AfterOneRelease();
   channel.Release("1.1.0");

@@ -20,6 +20,7 @@ class SuppliesTest : public ::testing::Test {
     release_->meta.key.name = "web-2";
     release_->airlock = "vendor";
     release_->channel = "web";
+    release_->released_into = "france";
     release_->images = {{"web", "acme/web", "sha256:bb"}};
     airlock_->registry = "registry.example";
     airlock_->region = "france";
@@ -74,9 +75,30 @@ TEST_F(SuppliesTest, WhatRunsStaysUntilThereIsAPlan) {
   Update();
   EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease: waits until a release of channel web has come through airlock"));
   child_.emplace().release = "web-2";
+  child_->image_digests = {"sha256:bb"};
   EXPECT_EQ(Supply().release, "web-2");
   child_->release = "gone";
   EXPECT_THAT(WaitsFor(), HasSubstr("ReleaseMissing: there is no Release gone: what runs stays as it is"));
+}
+
+TEST_F(SuppliesTest, ATenantsAnnotationChangesNoImage) {
+  Update();
+  child_.emplace().release = "web-2";
+  child_->image_digests = {"sha256:aa"};
+  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease"));
+  child_->release = "unsigned";
+  workload_.release = "web-2";
+  EXPECT_EQ(Supply().release, "web-2") << "the status decides";
+}
+
+TEST_F(SuppliesTest, AReleaseThatWasNeverAdmittedIsNotWritten) {
+  Update();
+  release_->released_into.clear();
+  child_.emplace().release = "web-2";
+  child_->image_digests = {"sha256:bb"};
+  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease"));
+  given_ = "web-2";
+  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease"));
 }
 
 // Another channel's images may be another program's.

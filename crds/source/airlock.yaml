@@ -223,12 +223,27 @@ spec:
                             - rule: "!has(self.below) || !has(self.above) || self.above < self.below"
                               fieldPath: .above
                               message: "must be less than below: no value is both"
+                            - rule: >-
+                                !self.address.startsWith('http://') || (has(self.allowPlainHTTP) && self.allowPlainHTTP) ||
+                                self.address.matches('^http://(localhost|127[.][0-9.]+)([:/?]|$)')
+                              fieldPath: .address
+                              message: "must be like https://HOST:PORT; for http://, set allowPlainHTTP: true"
                             properties:
                               address:
                                 description: Where Prometheus is, with a path where its API is below one. Its certificate is verified with spec.ca.
                                 $from: service_address
+                              allowPlainHTTP: {$from: allow_plain_http}
+                              headers:
+                                description: >-
+                                  HTTP headers sent with the query, such as X-Scope-OrgID for a tenant of Mimir. Not for credentials: anyone who
+                                  can read the Airlock sees them.
+                                type: object
+                                maxProperties: 8
+                                additionalProperties: {type: string, maxLength: 512, pattern: '^[!-~]([ -~]*[!-~])?$'}
                               query:
-                                description: In PromQL, with one series or a scalar as its result, such as sum(rate(http_errors_total[5m])).
+                                description: >-
+                                  In PromQL, with one series or a scalar as its result, such as sum(rate(http_errors_total[5m])). Inside a quoted
+                                  string, the words channel, wave and version in double braces are replaced with those of the release.
                                 type: string
                                 minLength: 1
                                 maxLength: 4096
@@ -266,6 +281,12 @@ spec:
                 items:
                   type: object
                   required: [name, address, events]
+                  x-kubernetes-validations:
+                  - rule: >-
+                      !self.address.startsWith('http://') || (has(self.allowPlainHTTP) && self.allowPlainHTTP) ||
+                      self.address.matches('^http://(localhost|127[.][0-9.]+)([:/?]|$)')
+                    fieldPath: .address
+                    message: "must be like https://HOST:PORT; for http://, set allowPlainHTTP: true"
                   properties:
                     name:
                       description: What the recipient is called.
@@ -273,6 +294,13 @@ spec:
                     address:
                       description: Where the document is posted to.
                       $from: service_address
+                    allowPlainHTTP: {$from: allow_plain_http}
+                    format:
+                      description: >-
+                        JSON sends the whole document. Chat sends only its text, for Mattermost and Rocket.Chat. If unset, JSON is sent,
+                        and then Chat if the webhook rejects it.
+                      type: string
+                      enum: [JSON, Chat]
                     # Not `on`, which YAML 1.1 reads as true.
                     events:
                       description: >-

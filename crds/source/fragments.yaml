@@ -162,5 +162,9 @@ service_address:
   minLength: 1
   maxLength: 1024
   x-kubernetes-validations:
-  - rule: self.matches('^(https://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|http://(localhost|127[.][0-9.]+))(:[0-9]{1,5})?([/?][!$-~]*)?$')
-    message: must be like https://prometheus.monitoring:9090; http:// is for loopback addresses only
+  - rule: self.matches('^https?://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?(:[0-9]{1,5})?([/?][!$-~]*)?$')
+    message: must be like https://prometheus.monitoring:9090
+
+allow_plain_http:
+  description: Allows an http:// address. The connection is then neither encrypted nor authenticated, and carries no token.
+  type: boolean

@@ -10,6 +10,7 @@
 #include <stop_token>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "operator/api/airlock.h"
 #include "operator/api/language.h"
@@ -18,10 +19,19 @@
 
 namespace rempart::airlock {
 
+// A key of the airlock that verified an image of a release.
+struct VerifyingKey {
+  std::string image;  // its name in the release
+  std::string name;   // in spec.signatures
+  std::string id;     // crypto::VendorKey::id()
+  bool operator==(const VerifyingKey&) const = default;
+};
+
 struct Verification {
   enum Result { kUnknown, kVerified, kRefused } result = kUnknown;
   std::string message = "the registry was not asked yet";
   bool asked = false;
+  std::vector<VerifyingKey> keys{};  // if verified: every key that verified each image
 };
 
 // Asks the registry for each image, and for its signatures. Errors: the answer is not known.

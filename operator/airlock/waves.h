@@ -107,6 +107,7 @@ struct Candidate {
 // A gate that is to be asked now.
 struct Question {
   std::string release, wave, gate;
+  std::string channel{}, version{};  // of the release, for the placeholders of the query
   bool operator==(const Question&) const = default;
 };
 

@@ -26,6 +26,7 @@ constexpr std::size_t kMaxRepositories = 100;
 constexpr std::size_t kMaxWaves = 20;
 constexpr std::size_t kMaxGates = 10;
 constexpr std::size_t kMaxQuery = 4096;
+constexpr std::size_t kMaxQueryHeaders = 8;
 constexpr std::int64_t kMaxFailures = 100;
 constexpr std::size_t kMaxRecipients = 10;
 constexpr std::size_t kMaxReleaseImages = 50;
@@ -61,22 +62,27 @@ bool IsImageRef(std::string_view text) {
   static const re2::RE2 pattern(R"([a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64})");
   return text.size() <= 325 && FullMatch(text, pattern);
 }
-// As the definition has it.
+// The host and port of an address that begins with http:// or https://.
+Result<http::Origin> ParseServiceHost(std::string_view address) {
+  address.remove_prefix(address.find("://") + 3);
+  return http::ParseOrigin(fmt::format("https://{}", address.substr(0, address.find_first_of("/?"))));
+}
+// As the CRD has it.
 bool IsServiceAddress(std::string_view text) {
-  static const re2::RE2 pattern(
-      "(https://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|http://(localhost|127[.][0-9.]+))(:[0-9]{1,5})?([/"
-      "?][!$-~]*)?");
-  constexpr std::size_t kScheme = 8;
-  return text.size() <= 1024 && FullMatch(text, pattern) &&
-         http::ParseOrigin(std::string(text.substr(0, text.find_first_of("/?", kScheme)))).has_value();
+  static const re2::RE2 pattern("https?://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?(:[0-9]{1,5})?([/?][!$-~]*)?");
+  return text.size() <= 1024 && FullMatch(text, pattern) && ParseServiceHost(text).has_value();
+}
+bool IsHeaderValue(std::string_view text) {
+  static const re2::RE2 pattern("[!-~]([ -~]*[!-~])?");
+  return text.size() <= 512 && FullMatch(text, pattern);
 }
 
 const TextRule kHostRule{IsHost, "a registry's host, like registry.example or registry.example:5000"};
 const TextRule kRepositoryRule{IsRepositoryPattern, "a repository like acme/web, acme/* or acme/**"};
 const TextRule kVersionRule{IsVersion, "a semantic version like 2.4.1"};
 const TextRule kImageRefRule{IsImageRef, "a repository with a digest, without the registry: acme/web@sha256:…"};
-const TextRule kServiceRule{
-    IsServiceAddress, "an address like https://prometheus.monitoring:9090; http:// is for loopback addresses only"};
+const TextRule kServiceRule{IsServiceAddress, "an address like https://prometheus.monitoring:9090"};
+const TextRule kHeaderValueRule{IsHeaderValue, "a header value of 1 to 512 printable ASCII characters"};
 const TextRule kQueryRule{[](std::string_view text) { return !text.empty() && CountCharacters(text) <= kMaxQuery; },
                           "a query in PromQL, of at most 4096 characters"};
 const TextRule kObjectNameRule{[](std::string_view text) { return kNodeNameRule.holds(text); }, "an object's name"};
@@ -157,6 +163,37 @@ std::optional<double> ReadNumber(const Field& at, SpecReader& reader) {
   return std::nullopt;
 }
 
+// Reads `address` and `allowPlainHTTP` into a Gate or a Recipient.
+template <class Service>
+void ReadServiceAddress(const Field& at, SpecReader& reader, Service& service) {
+  service.address = reader.Text(at["address"], kServiceRule, Need::kRequired);
+  service.allow_plain_http = reader.Bool(at["allowPlainHTTP"], false);
+  if (service.allow_plain_http || !service.address.starts_with("http://")) return;
+  if (const auto host = ParseServiceHost(service.address); !host || !host->is_loopback)
+    reader.Refuse(at["address"], "is not encrypted: use https://, or set allowPlainHTTP: true");
+}
+
+void ReadQueryHeaders(const Field& at, SpecReader& reader, Gate& gate) {
+  static const re2::RE2 valid("[A-Za-z0-9][A-Za-z0-9_-]{0,62}");
+  static const re2::RE2 credential("(?i)(proxy-)?authorization|cookie");
+  static const re2::RE2 reserved(
+      "(?i)accept(-encoding)?|connection|content-.*|expect|host|keep-alive|te|trailer|transfer-encoding|upgrade|"
+      "user-agent");
+  if (!reader.Object(at, Need::kOptional)) return;
+  at.value.ForEachMember([&](std::string_view name, kube::View /*value*/) {
+    if (gate.headers.size() == kMaxQueryHeaders)
+      reader.Refuse(at, fmt::format("has more than {} headers: remove some", kMaxQueryHeaders));
+    else if (!FullMatch(name, valid))
+      reader.Refuse(at, "has an invalid header name: use up to 63 letters, digits and dashes, like X-Scope-OrgID");
+    else if (FullMatch(name, credential))
+      reader.Refuse(at[name], "is a credential: put it into the Secret that operator.serviceTokensSecretName names");
+    else if (FullMatch(name, reserved))
+      reader.Refuse(at[name], "is reserved for the HTTP client: remove it");
+    else
+      gate.headers.emplace_back(name, reader.Text(at[name], kHeaderValueRule, Need::kRequired));
+  });
+}
+
 void ReadGate(const Field& at, SpecReader& reader, std::vector<Gate>& all) {
   if (!reader.Object(at, Need::kRequired)) return;
   Gate gate;
@@ -166,7 +203,8 @@ void ReadGate(const Field& at, SpecReader& reader, std::vector<Gate>& all) {
   gate.failures = static_cast<int>(reader.Int(at["failures"], 1, kMaxFailures, gate.failures));
   const Field prometheus = at["prometheus"];
   if (!reader.Object(prometheus, Need::kRequired)) return;
-  gate.address = reader.Text(prometheus["address"], kServiceRule, Need::kRequired);
+  ReadServiceAddress(prometheus, reader, gate);
+  ReadQueryHeaders(prometheus["headers"], reader, gate);
   gate.query = reader.Text(prometheus["query"], kQueryRule, Need::kRequired);
   gate.below = ReadNumber(prometheus["below"], reader);
   gate.above = ReadNumber(prometheus["above"], reader);
@@ -182,7 +220,9 @@ void ReadRecipient(const Field& at, SpecReader& reader, std::vector<Recipient>& 
   if (!reader.Object(at, Need::kRequired)) return;
   Recipient one;
   one.name = reader.Text(at["name"], kLabelValueRule, Need::kRequired);
-  one.address = reader.Text(at["address"], kServiceRule, Need::kRequired);
+  ReadServiceAddress(at, reader, one);
+  one.format = reader.OneOf<NotificationFormat>(
+      at["format"], {{"JSON", NotificationFormat::kJson}, {"Chat", NotificationFormat::kChat}}, one.format);
   reader.List(at["events"], 1, kHappenings.size(), "a name like WaveBroken", [&](const Field& event) {
     one.events.push_back(reader.OneOf(event, kHappenings, Happening::kWaveBroken));
   });

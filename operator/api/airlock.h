@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "operator/api/names.h"
@@ -44,17 +45,24 @@ struct Gate {
   std::optional<double> below, above;  // what the value has to be; at least one
   Duration every = std::chrono::minutes(1);
   int failures = 3;  // answers in a row that are no, and the wave is broken
+  bool allow_plain_http = false;
+  std::vector<std::pair<std::string, std::string>> headers{};  // sent with the query
   bool Holds(double value) const { return (!below || value < *below) && (!above || value > *above); }
 };
 
 enum class Happening { kApprovalNeeded, kWaveBroken, kRolledOut };
 std::string_view ToString(Happening happening);  // as spec.notify[].events has it
 
+// spec.notify[].format. Unset, it is JSON, and then Chat if the webhook rejects that.
+enum class NotificationFormat { kJsonThenChat, kJson, kChat };
+
 // Who is told of releases.
 struct Recipient {
   std::string name;
   std::string address;  // may have a secret in its path: not to be shown
   std::vector<Happening> events;
+  bool allow_plain_http = false;
+  NotificationFormat format = NotificationFormat::kJsonThenChat;
 };
 
 struct Wave {

@@ -4,6 +4,7 @@
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -22,16 +23,12 @@ constexpr std::string_view kAcceptedOfVendors =
 
 Error NoVendorKey(const std::string& found) { return Error::Invalid(fmt::format("{}: {}", found, kAcceptedOfVendors)); }
 
-// "" for a curve that is none of ours.
-std::string DigestOfCurve(const EVP_PKEY* key) {
+bool IsOnVendorCurve(const EVP_PKEY* key) {
   std::array<char, 64> group{};
   std::size_t size = 0;
-  if (EVP_PKEY_get_group_name(key, group.data(), group.size(), &size) != 1) return {};
+  if (EVP_PKEY_get_group_name(key, group.data(), group.size(), &size) != 1) return false;
   const std::string_view name(group.data(), size);
-  if (name == SN_X9_62_prime256v1) return "SHA256";
-  if (name == SN_secp384r1) return "SHA384";
-  if (name == SN_secp521r1) return "SHA512";
-  return {};
+  return name == SN_X9_62_prime256v1 || name == SN_secp384r1 || name == SN_secp521r1;
 }
 
 std::string Der(const EVP_PKEY* key) {
@@ -72,13 +69,12 @@ Result<VendorKey> VendorKey::FromPem(std::string_view pem) {
   if (key == nullptr) return Fail(NoVendorKey("a public key that cannot be read" + TakeReason()));
   VendorKey made;
   if (EVP_PKEY_is_a(key.get(), "EC") == 1) {
-    made.digest_ = DigestOfCurve(key.get());
+    const bool known_curve = IsOnVendorCurve(key.get());
     ERR_clear_error();
-    if (made.digest_.empty()) return Fail(NoVendorKey("an EC key on another curve"));
+    if (!known_curve) return Fail(NoVendorKey("an EC key on another curve"));
   } else if (EVP_PKEY_is_a(key.get(), "RSA") == 1) {
     const int bits = EVP_PKEY_get_bits(key.get());
     if (bits < kMinRsaBits || bits > kMaxRsaBits) return Fail(NoVendorKey(fmt::format("an RSA key of {} bits", bits)));
-    made.digest_ = "SHA256";
     made.rsa_ = true;
   } else {
     const char* name = EVP_PKEY_get0_type_name(key.get());
@@ -92,8 +88,10 @@ Result<VendorKey> VendorKey::FromPem(std::string_view pem) {
 bool VendorKey::Verify(std::string_view message, std::string_view signature) const {
   if (signature.empty() || signature.size() > kMaxSignature) return false;
   if (rsa_ && signature.size() != static_cast<std::size_t>(EVP_PKEY_get_size(key_.get()))) return false;
-  const bool verified = VerifyWith(key_.get(), digest_.c_str(), rsa_, message, signature) ||
-                        (digest_ != "SHA256" && VerifyWith(key_.get(), "SHA256", rsa_, message, signature));
+  // Neither of cosign's formats names the hash, and a KMS chooses it for each key.
+  const bool verified = std::ranges::any_of(std::array{"SHA256", "SHA384", "SHA512"}, [&](const char* digest) {
+    return VerifyWith(key_.get(), digest, rsa_, message, signature);
+  });
   ERR_clear_error();
   return verified;
 }

@@ -25,15 +25,14 @@ class VendorKey {
   const std::string& id() const { return id_; }
   bool SameKey(const VendorKey& other) const { return id_ == other.id_; }
 
-  // Whether `signature` is one of `message`: ECDSA in DER with the curve's own hash, or with SHA-256; RSA with PKCS#1
-  // v1.5 (RFC 8017, section 8.2) and SHA-256. Never an error: what cannot be verified is not verified.
+  // Whether `signature` is one of `message`: ECDSA in DER, or RSA with PKCS#1 v1.5 (RFC 8017, section 8.2), each
+  // with SHA-256, SHA-384 or SHA-512. Never an error: what cannot be verified is not verified.
   bool Verify(std::string_view message, std::string_view signature) const;
 
  private:
   VendorKey() = default;
   std::shared_ptr<evp_pkey_st> key_;
   std::string id_;
-  std::string digest_;  // the curve's own: "SHA256", "SHA384", "SHA512"
   bool rsa_ = false;
 };
 

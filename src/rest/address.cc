@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <sstream>
 #include <string_view>
 
 #include "src/http/origin.h"
@@ -20,19 +21,44 @@ bool MayStandInAddress(char c) {
 
 }  // namespace
 
+Result<http::Origin> ParseAddress(const std::string& address) {
+  const std::string text = BeforePath(address);
+  if (!text.starts_with("http://")) return http::ParseOrigin(text);
+  // ParseOrigin accepts http:// for loopback addresses only.
+  const std::string authority = text.substr(text.find('/') + 2);
+  const bool has_port = authority.contains(':') && !authority.ends_with(']');
+  auto origin = http::ParseOrigin("https://" + authority + (has_port ? "" : ":80"));
+  if (origin) origin->tls = false;
+  return origin;
+}
+
+bool IsConfidential(const std::string& address) {
+  const auto origin = ParseAddress(address);
+  return origin && (origin->tls || origin->is_loopback);
+}
+
+std::string ParseToken(const std::string& text) {
+  std::string first, second;
+  std::istringstream(text) >> first >> second;
+  if (first == "Basic") return first + " " + second;
+  return first == "Bearer" ? second : first;
+}
+
 std::string OriginOf(const std::string& address) {
-  const auto origin = http::ParseOrigin(BeforePath(address));
+  const auto origin = ParseAddress(address);
   return origin ? origin->ToString() : "";
 }
 
 std::string HostOf(const std::string& address) {
-  const auto origin = http::ParseOrigin(BeforePath(address));
+  const auto origin = ParseAddress(address);
   return origin ? origin->host : "";
 }
 
-Status CheckAddress(const std::string& address) {
-  const auto origin = http::ParseOrigin(BeforePath(address));
+Status CheckAddress(const std::string& address, bool allow_plain_http) {
+  const auto origin = ParseAddress(address);
   if (!origin) return Fail(Error(origin.error()));
+  if (!allow_plain_http && !IsConfidential(address))
+    return Fail(Error::Invalid("plain HTTP is not allowed for this service: use https://"));
   // The library compares such an address, with its brackets, with the names of the certificate.
   if (origin->tls && origin->host.contains(':'))
     return Fail(Error::Invalid("an IPv6 address cannot be verified here: give the service a name"));

@@ -17,8 +17,10 @@
 #include <optional>
 #include <stdexcept>
 
+#include "src/http/header_text.h"
 #include "src/http/origin.h"
 #include "src/http/tls.h"
+#include "src/rest/plain_http.h"
 
 namespace rempart::rest {
 namespace {
@@ -85,10 +87,14 @@ class SdkCaller final : public Caller {
   explicit SdkCaller(std::string user_agent) : user_agent_(std::move(user_agent)) {}
 
   Result<Answer> Do(const Service& service, const Call& call, std::stop_token stop) override {
-    if (const auto usable = CheckAddress(service.address); !usable) return Fail(Error(usable.error()));
+    if (const auto usable = CheckAddress(service.address, service.allow_plain_http); !usable)
+      return Fail(Error(usable.error()));
+    for (const auto& [name, value] : HeadersOf(call))
+      if (const auto valid = http::CheckHeader(name, value); !valid) return Fail(valid.error());
     const std::string origin = OriginOf(service.address);
     try {
-      auto answer = Send(origin, service, call, std::move(stop));
+      auto answer = origin.starts_with("https://") ? Send(origin, service, call, std::move(stop))
+                                                   : SendPlain(service, call, std::move(stop));
       if (answer) return answer;
       return Fail(std::move(answer).error().While(origin));
     } catch (const std::exception& error) {  // a URI, or memory
@@ -173,16 +179,38 @@ class SdkCaller final : public Caller {
     return config;
   }
 
-  web::http::http_request RequestOf(const Service& service, const Call& call, const std::shared_ptr<Exchange>& exchange,
-                                    const Body& body) const {
+  static web::uri TargetOf(const Service& service, const Call& call) {
     web::uri_builder address{web::uri(service.address)};
     if (!call.path.empty()) address.append_path(call.path, true);
     for (const auto& [name, value] : call.query) address.append_query(name, value, true);
+    return address.to_uri().resource();
+  }
+
+  http::Headers HeadersOf(const Call& call) const {
+    http::Headers headers = call.headers;
+    headers.emplace_back("User-Agent", user_agent_);
+    headers.emplace_back("Accept", "application/json");
+    if (!call.token.empty())
+      headers.emplace_back("Authorization", call.token.starts_with("Basic ") ? call.token : "Bearer " + call.token);
+    return headers;
+  }
+
+  Result<Answer> SendPlain(const Service& service, const Call& call, std::stop_token stop) const {
+    http::Request request{.method = call.method,
+                          .target = TargetOf(service, call).to_string(),
+                          .headers = HeadersOf(call),
+                          .body = call.json,
+                          .timeout = call.deadline,
+                          .max_response_bytes = call.max_answer_bytes};
+    if (!call.json.empty()) request.headers.emplace_back("Content-Type", "application/json");
+    return SendPlainHttp(*ParseAddress(service.address), request, std::move(stop));
+  }
+
+  web::http::http_request RequestOf(const Service& service, const Call& call, const std::shared_ptr<Exchange>& exchange,
+                                    const Body& body) const {
     web::http::http_request request(call.method);
-    request.set_request_uri(address.to_uri().resource());
-    request.headers().add("User-Agent", user_agent_);
-    request.headers().add("Accept", "application/json");
-    if (!call.token.empty()) request.headers().add("Authorization", "Bearer " + call.token);
+    request.set_request_uri(TargetOf(service, call));
+    for (const auto& [name, value] : HeadersOf(call)) request.headers().add(name, value);
     if (!call.json.empty()) request.set_body(call.json, "application/json");
     request.set_response_stream(body.create_ostream());
     request.set_progress_handler([exchange, limit = call.max_answer_bytes, whole = call.json.size()](

@@ -1,4 +1,4 @@
-// Calls to the region's own services: its metrics, its chat. They are made with cpprestsdk, of which nothing is seen
+// Calls to the region's own services: its metrics, its chat. HTTPS calls use cpprestsdk, of which nothing is seen
 // outside caller.cc. It only calls, and only addresses that it is given: no redirect is followed, no proxy is used.
 #pragma once
 
@@ -11,30 +11,39 @@
 #include <vector>
 
 #include "src/base/result.h"
+#include "src/http/origin.h"
 
 namespace rempart::rest {
 
 // A service, as an administrator names it.
 struct Service {
-  // "https://host:port/path?query" with a name or an IPv4 address; "http://…" for loopback addresses only.
+  // "https://host:port/path?query" with a name or an IPv4 address, or "http://…".
   std::string address;
   std::string ca_pem;  // the only authorities that its certificate is verified with; "" for those of the system
+  bool allow_plain_http = false;  // without it, http:// is for loopback addresses only
 };
+// Scheme, host and port of an http:// or https:// address. Errors: kInvalid.
+Result<http::Origin> ParseAddress(const std::string& address);
 // Scheme, host and port of an address, to be shown: what follows may be secret. "" where it is none.
 std::string OriginOf(const std::string& address);
 // The host alone. "" where it is no address.
 std::string HostOf(const std::string& address);
 // Errors: kInvalid, with what is wrong and what is wanted.
-Status CheckAddress(const std::string& address);
+Status CheckAddress(const std::string& address, bool allow_plain_http = false);
+// Whether a token may be sent there: over TLS, or to a loopback address.
+bool IsConfidential(const std::string& address);
+// Call::token from the text of a file: "TOKEN", "Bearer TOKEN" or "Basic BASE64".
+std::string ParseToken(const std::string& text);
 
 struct Call {
   std::string method = "GET";
   std::string path;                                        // added to the address' own
   std::vector<std::pair<std::string, std::string>> query;  // added, too; encoded here
   std::string json;                                        // the body; "" for none
-  std::string token;                                       // sent as bearer; "" for none
+  std::string token;                                       // a bearer token, or "Basic …"; "" for none
   std::chrono::milliseconds deadline{10'000};              // for the whole exchange
   std::size_t max_answer_bytes = 256 * 1024;               // more is refused while it arrives
+  std::vector<std::pair<std::string, std::string>> headers{};
 };
 
 struct Answer {
@@ -46,8 +55,8 @@ struct Answer {
 // Error::reason: the call was sent whole, and what became of it is not known. Whoever repeats it may do it twice.
 inline constexpr char kNoAnswer[] = "NoAnswer";
 
-// Thread-safe. A connection to each service is kept for the next call. Calls block the calling thread; a requested stop
-// ends them soon with kCancelled. Errors: kTransient (resolve, connect, TLS, time-out, truncated answer), kInvalid
+// Thread-safe. A TLS connection to each service is kept for the next call. Calls block the calling thread; a requested
+// stop ends them soon with kCancelled. Errors: kTransient (resolve, connect, TLS, time-out, truncated answer), kInvalid
 // (address, authorities, an answer that is too large), none of which shows more of an address than OriginOf.
 class Caller {
  public:

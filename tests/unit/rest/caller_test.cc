@@ -220,5 +220,70 @@ TEST_F(CallerTest, WhatWasTakenIsNotForRepeatingWhateverTheBody) {
   EXPECT_EQ(answer.error().reason, kNoAnswer);
 }
 
+TEST(Address, PlainHttpNeedsTheSetting) {
+  EXPECT_TRUE(CheckAddress("http://prometheus.monitoring:9090", true));
+  EXPECT_FALSE(CheckAddress("http://user:word@prometheus.monitoring", true));
+  EXPECT_EQ(ParseAddress("http://mimir.monitoring/prometheus").value().port, 80);
+  EXPECT_EQ(OriginOf("http://chat.example:443/hooks/s3cret"), "http://chat.example:443");
+}
+
+TEST(Token, IsBearerOrBasic) {
+  for (const char* text : {"t0ken", "t0ken\r\nmore", "Bearer t0ken\n"}) EXPECT_EQ(ParseToken(text), "t0ken");
+  EXPECT_EQ(ParseToken("Basic dTpw\n"), "Basic dTpw");
+}
+
+TEST_F(CallerTest, SendsTheSameRequestWithAndWithoutTls) {
+  for (const RawServer::Options& options : {WithTls(), RawServer::Options{}}) {
+    const RawServer server(options, RawServer::Loop([](Connection& connection, const SeenRequest& request) {
+                             connection.Answer(request.line + request.header + request.body);
+                           }));
+    const Call call{.method = "POST",
+                    .path = "q",
+                    .query = {{"b", "+"}},
+                    .json = "{}",
+                    .token = "Basic dTpw",
+                    .headers = {{"X-Scope-OrgID", "a|b"}}};
+    const std::string seen = caller->Do(At(server, "/select/1:2/?a=1"), call, {}).value().body;
+    EXPECT_THAT(seen, HasSubstr("POST /select/1:2/q?a=1&b=%2B HTTP/1.1"));
+    for (const char* part :
+         {"X-Scope-OrgID: ?a[|]b", "Authorization: ?Basic dTpw", "Content-Type: ?application/json", "[{][}]$"})
+      EXPECT_THAT(seen, ::testing::ContainsRegex(part));
+    EXPECT_THAT(Ask(server).value().body, HasSubstr("GET / HTTP/1.1"));
+    EXPECT_FALSE(Ask(server, {.headers = {{"A", "b\r\nC: d"}}}));
+  }
+}
+
+// 0.0.0.0 is not a loopback address, but Linux connects it to this test's own server.
+TEST_F(CallerTest, PlainHttpBeyondLoopbackWorksOnlyIfAllowed) {
+  const RawServer server({},
+                         RawServer::Loop([](Connection& connection, const SeenRequest&) { connection.Answer("ok"); }));
+  EXPECT_FALSE(caller->Do({.address = server.origin("0.0.0.0")}, {}, {}));
+  EXPECT_EQ(server.connections(), 0);
+  const auto answer = caller->Do({.address = server.origin("0.0.0.0"), .allow_plain_http = true}, {}, {});
+  ASSERT_TRUE(answer) << answer.error().message;
+  EXPECT_EQ(answer->body, "ok");
+}
+
+TEST_F(CallerTest, PlainAnswersAreBounded) {
+  for (const char* head : {"\r\n", "Transfer-Encoding: chunked\r\n\r\na00000\r\n", "X-Long: "}) {
+    const auto floods = [head](Connection& connection) {
+      (void)connection.Read();
+      (void)connection.Write(std::string("HTTP/1.1 200 OK\r\n") + head + std::string(kTenMegabytes, 'x'));
+    };
+    EXPECT_THAT(WhyNot(floods, {}), HasSubstr("larger than")) << head;
+  }
+}
+
+TEST_F(CallerTest, APlainCallThatTimesOutMayHaveArrived) {
+  const RawServer server({}, [](Connection& connection) {
+    (void)connection.Read();
+    (void)connection.AwaitClosed();
+  });
+  const auto late = caller->Do(At(server, "/hooks/s3cret"), {.method = "POST", .json = "{}", .deadline = kEnough}, {});
+  ASSERT_FALSE(late);
+  EXPECT_EQ(late.error().reason, kNoAnswer);
+  EXPECT_THAT(late.error().message, ::testing::Not(HasSubstr("s3cret")));
+}
+
 }  // namespace
 }  // namespace rempart::rest::caller_test

@@ -244,7 +244,7 @@ endif()
 
 if(REMPART_FUZZ)
   # Instrumented a second time is only what reads bytes from outside, not the libraries as a whole.
-  file(GLOB read_by_fuzzers CONFIGURE_DEPENDS src/base/*.cc src/crypto/*.cc src/manifest/*.cc operator/api/*.cc)
+  file(GLOB read_by_fuzzers CONFIGURE_DEPENDS src/base/*.cc src/crypto/*.cc src/manifest/*.cc src/oci/*.cc operator/api/*.cc)
   list(FILTER read_by_fuzzers EXCLUDE REGEX "/(log|metrics)\\.cc$")
   foreach(part apply api_error base64 decode label_selector mend_json object watch_decoder watch_machine)
     list(APPEND read_by_fuzzers src/kube/${part}.cc)
@@ -255,7 +255,7 @@ if(REMPART_FUZZ)
   foreach(part body route text)
     list(APPEND read_by_fuzzers operator/keys/vault_${part}.cc)
   endforeach()
-  list(APPEND read_by_fuzzers operator/airlock/image_signature.cc src/oci/challenge.cc src/oci/registry.cc src/http/origin.cc)
+  list(APPEND read_by_fuzzers operator/airlock/image_signature.cc src/http/origin.cc)
   add_library(fuzz_ground STATIC EXCLUDE_FROM_ALL ${read_by_fuzzers} src/http/header_text.cc operator/qualification/statement.cc)
   target_include_directories(fuzz_ground PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(fuzz_ground PUBLIC fmt::fmt nlohmann_json::nlohmann_json simdjson::simdjson PkgConfig::YAML

@@ -39,7 +39,6 @@
 namespace rempart {
 namespace {
 
-constexpr std::size_t kMaxLoginFile = 1024 * 1024;
 constexpr std::size_t kMaxToken = 64 * 1024;
 
 struct NoEvents final : kube::EventRecorder {
@@ -132,17 +131,17 @@ class OperatorApp {
   }
 
   Result<std::unique_ptr<oci::Registry>> OpenRegistry(const api::Airlock& airlock) {
-    const auto login = [file = options_.registry_login_file, host = airlock.registry]() -> std::optional<oci::Login> {
-      if (file.empty()) return std::nullopt;
-      const auto content = ReadFile(file, kMaxLoginFile);
-      auto found = content ? oci::ReadLogin(*content, host) : Fail(Error(content.error()));
-      if (found) return *std::move(found);
-      log::Warn("the file with registries' logins cannot be used", {{"file", file}, {"error", found.error()}});
-      return std::nullopt;
+    const auto logins = [path = options_.registry_login_file,
+                         host = airlock.registry](const std::string& repository) -> Result<std::vector<oci::Login>> {
+      if (path.empty())
+        return Fail(Error::NotFound("set the chart's operator.registryLoginSecretName, or --registry-login-file"));
+      auto found = oci::LoadLogins(path, host, repository);
+      if (!found) log::Warn("cannot read the registry logins", {{"file", path}, {"error", found.error()}});
+      return found;
     };
     return oci::MakeRegistry({.host = airlock.registry,
                               .ca_pem = airlock.registry_ca,
-                              .login = login,
+                              .logins = logins,
                               .user_agent = UserAgent("rempart-operator")},
                              clock_, http::MakeClient);
   }
@@ -151,10 +150,7 @@ class OperatorApp {
     const auto token = [folder = options_.service_tokens](const std::string& host) -> std::string {
       if (folder.empty()) return "";
       const auto content = ReadFile(folder + "/" + host, kMaxToken);
-      if (content) {
-        const std::string text = ToUtf8(*content);
-        return text.substr(0, text.find_first_of(" \t\r\n"));
-      }
+      if (content) return rest::ParseToken(ToUtf8(*content));
       if (content.error().kind != ErrorKind::kNotFound)
         log::Warn("a service's token cannot be read", {{"error", content.error()}});
       return "";

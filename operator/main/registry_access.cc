@@ -1,13 +1,14 @@
 #include "operator/main/registry_access.h"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "src/base/json.h"
-#include "src/base/read_file.h"
 #include "src/daemon/environment.h"
 #include "src/daemon/version.h"
 #include "src/oci/registry.h"
@@ -15,15 +16,12 @@
 namespace rempart {
 namespace {
 
-constexpr std::size_t kMaxConfig = 4 * 1024 * 1024, kMaxLoginFile = 1024 * 1024;
+constexpr std::size_t kMaxConfig = 4 * 1024 * 1024;
 
-std::optional<oci::Login> LoginOf(const std::string& host) {
+Result<std::vector<oci::Login>> LoginsOfUser(const std::string& host, const std::string& repository) {
   const std::string folder =
       FromEnvironment("DOCKER_CONFIG").value_or(FromEnvironment("HOME").value_or("") + "/.docker");
-  const auto content = ReadFile(folder + "/config.json", kMaxLoginFile);
-  if (!content) return std::nullopt;
-  auto login = oci::ReadLogin(*content, host);
-  return login ? *std::move(login) : std::nullopt;
+  return oci::LoadLogins(folder + "/config.json", host, repository);
 }
 
 std::string TextAt(const Json& value, const char* pointer) {
@@ -72,7 +70,7 @@ cli::AskRegistry RegistriesOfUser(Clock& clock) {
     if (!registry) {
       auto made = oci::MakeRegistry({.host = host,
                                      .ca_pem = "",
-                                     .login = [host] { return LoginOf(host); },
+                                     .logins = std::bind_front(LoginsOfUser, host),
                                      .user_agent = UserAgent("kubectl-rempart"),
                                      .timeout = std::chrono::seconds(10)},
                                     clock, http::MakeClient);

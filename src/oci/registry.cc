@@ -6,6 +6,7 @@
 #include <map>
 #include <mutex>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <utility>
 
 #include "src/base/json.h"
@@ -14,6 +15,7 @@
 #include "src/http/header_text.h"
 #include "src/http/origin.h"
 #include "src/oci/challenge.h"
+#include "src/oci/error_response.h"
 
 namespace rempart::oci {
 namespace {
@@ -28,19 +30,8 @@ constexpr std::string_view kIndex = "application/vnd.oci.image.index.v1+json";
 constexpr int kMaxRedirects = 5;
 constexpr int kMaxPages = 20;
 constexpr std::size_t kMaxTokenAnswer = 1024 * 1024;
-constexpr std::size_t kMaxLoginFile = 1024 * 1024;
 constexpr Duration kUsualTokenLife = 60s;  // where the answer does not say
 constexpr Duration kTokenMargin = 10s;
-
-bool IsDigest(std::string_view text) { return text.starts_with("sha256:") && text.size() == 71; }
-
-Error OfStatus(int status) {
-  Error error{.kind = ErrorKind::kTransient, .message = fmt::format("the registry answers {}", status)};
-  if (status == 404) error = Error::NotFound("the registry has no such thing");
-  if (status == 401 || status == 403) error = Error::Denied(fmt::format("the registry refuses it ({})", status));
-  error.http_status = status;
-  return error;
-}
 
 Status CheckDigest(std::string_view bytes, std::string_view digest) {
   if (const std::string found = "sha256:" + crypto::Sha256Hex(bytes); found != digest)
@@ -88,9 +79,10 @@ class HttpRegistry final : public Registry {
     for (int page = 0; !target.empty(); ++page) {
       if (page == kMaxPages) return Fail(Error::Invalid(doing + ": the list has too many pages"));
       auto reply = Get(repository, target, kMaxManifest, stop);
-      // No such API. Some servers say so with 400 or 406, or with a page for people.
+      // No such API. Some servers say so with another status than 404, or with a page for people.
       const int status = reply ? reply->status : reply.error().http_status;
-      if (page == 0 && (status == 404 || status == 400 || status == 406 || (reply && !IsIndex(*reply))))
+      const bool unsupported = status == 404 || status == 400 || status == 405 || status == 406 || status == 501;
+      if (page == 0 && (unsupported || (reply && !IsIndex(*reply))))
         return FallBack(repository, digest, doing, std::move(stop));
       if (!reply) return Fail(std::move(reply).error().While(doing));
       if (auto read = AddDigests(reply->body, found); !read) return Fail(std::move(read).error().While(doing));
@@ -103,8 +95,12 @@ class HttpRegistry final : public Registry {
 
  private:
   struct Token {
-    std::string text;
+    std::string text;  // the value of an Authorization header
     MonoTime until;
+  };
+  struct Resource {
+    std::string repository, target;
+    std::size_t max_bytes = 0;
   };
 
   static bool IsIndex(const http::Response& reply) {
@@ -119,6 +115,7 @@ class HttpRegistry final : public Registry {
     std::vector<std::string> found;
     if (!index && index.error().kind == ErrorKind::kNotFound) return found;
     if (!index) return Fail(Error(index.error()));
+    if (index->digest == digest) return found;  // `cosign copy` puts the image itself under this tag
     if (auto read = AddDigests(index->bytes, found); !read) return Fail(std::move(read).error().While(doing));
     return found;
   }
@@ -127,7 +124,7 @@ class HttpRegistry final : public Registry {
     const auto json = ParseJson(index, {.max_bytes = kMaxManifest});
     if (!json) return Fail(Error(json.error()));
     const auto manifests = json->is_object() ? json->find("manifests") : json->end();
-    if (!json->is_object() || manifests == json->end() || !manifests->is_array())
+    if (!json->is_object() || manifests == json->end() || !(manifests->is_array() || manifests->is_null()))
       return Fail(Error::Invalid("the answer is no image index"));
     for (const Json& one : *manifests) {
       const auto digest = one.is_object() ? one.find("digest") : one.end();
@@ -159,19 +156,61 @@ class HttpRegistry final : public Registry {
   // A 2xx answer, behind logins and redirects.
   Result<http::Response> Get(const std::string& repository, const std::string& target, std::size_t max_bytes,
                              std::stop_token stop) {
-    std::string authorization = Known(repository);
-    for (int attempt = 0;; ++attempt) {
-      auto reply = Follow(target, authorization, max_bytes, stop);
-      if (!reply) return reply;
-      if (reply->status / 100 == 2) return reply;
-      const std::string* challenge = reply->status == 401 ? http::Find(reply->headers, "WWW-Authenticate") : nullptr;
-      // A token for less than was asked is told by a second 401; a third would be no other.
-      if (challenge == nullptr || attempt == 2) return Fail(OfStatus(reply->status));
-      auto answer = Authorize(repository, *challenge, stop);
-      if (!answer) return Fail(std::move(answer).error());
-      if (answer->empty() || *answer == authorization) return Fail(OfStatus(reply->status));
-      authorization = *std::move(answer);
+    auto reply = Follow(target, Known(repository), max_bytes, stop);
+    if (!reply || reply->status / 100 == 2) return reply;
+    if (reply->status == 401 || reply->status == 403) Keep(repository, {});  // the Secret may have a new login
+    if (!ChallengeOf(*reply)) return Fail(ErrorOfResponse(*reply));
+    return GetWithEachLogin({repository, target, max_bytes}, *reply, stop);
+  }
+
+  static std::optional<Challenge> ChallengeOf(const http::Response& reply) {
+    std::string challenges;  // each may have its own header line
+    for (const auto& [name, value] : reply.headers)
+      if (http::SameIgnoringCase(name, "WWW-Authenticate")) challenges += value + ",";
+    return reply.status == 401 ? ReadChallenge(challenges) : std::nullopt;
+  }
+
+  Result<http::Response> GetWithEachLogin(const Resource& resource, const http::Response& refusal,
+                                          const std::stop_token& stop) {
+    const auto logins = options_.logins ? options_.logins(resource.repository) : std::vector<Login>();
+    if (!logins || logins->empty()) {
+      auto reply = GetAs("", resource, refusal, stop);
+      if (!reply && reply.error().kind == ErrorKind::kDenied)
+        reply.error().message += "; no login is configured for it" + (logins ? "" : ": " + logins.error().message);
+      return reply;
     }
+    std::optional<Error> error;
+    for (const Login& login : *logins) {
+      auto reply = GetAs("Basic " + crypto::EncodeBase64(login.user + ":" + login.password), resource, refusal, stop);
+      // Some registries answer 404 for what a login may not read.
+      const bool absent = !reply && reply.error().kind == ErrorKind::kNotFound;
+      if (reply || (!absent && reply.error().kind != ErrorKind::kDenied)) return reply;
+      if (!error || absent) error = std::move(reply).error();
+    }
+    return Fail(*std::move(error));
+  }
+
+  // Repeats a refused request with one login; `basic` is "" for anonymous access.
+  Result<http::Response> GetAs(const std::string& basic, const Resource& resource, http::Response refusal,
+                               const std::stop_token& stop) {
+    std::string tried;
+    // A second 401 names the scope that the first token lacked.
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      const auto challenge = ChallengeOf(refusal);
+      if (!challenge) break;
+      const auto token = Authorize(resource.repository, *challenge, basic, stop);
+      if (!token) return Fail(token.error());
+      if (token->text == tried) break;
+      tried = token->text;
+      auto reply = Follow(resource.target, tried, resource.max_bytes, stop);
+      if (!reply) return reply;
+      if (reply->status / 100 == 2) {
+        Keep(resource.repository, *token);
+        return reply;
+      }
+      refusal = *std::move(reply);
+    }
+    return Fail(ErrorOfResponse(refusal));
   }
 
   Result<http::Response> Follow(const std::string& target, const std::string& authorization, std::size_t max_bytes,
@@ -209,25 +248,18 @@ class HttpRegistry final : public Registry {
     return (*client)->Send(request, stop);
   }
 
-  // The value of an Authorization header; "" where there is nobody to log in as.
-  Result<std::string> Authorize(const std::string& repository, const std::string& header, const std::stop_token& stop) {
-    const auto challenge = ReadChallenge(header);
-    const auto login = options_.login ? options_.login() : std::nullopt;
-    std::string basic = login ? "Basic " + crypto::EncodeBase64(login->user + ":" + login->password) : std::string();
-    if (!challenge) return std::string();
-    if (challenge->scheme == Challenge::Scheme::kBasic) {
-      Keep(repository, basic, MonoTime::max());
-      return basic;
-    }
-    const auto path = challenge->realm.find('/', challenge->realm.find("://") + 3);
-    const std::string origin = challenge->realm.substr(0, path);
+  Result<Token> Authorize(const std::string& repository, const Challenge& challenge, const std::string& basic,
+                          const std::stop_token& stop) {
+    if (challenge.scheme == Challenge::Scheme::kBasic) return Token{basic, MonoTime::max()};
+    const auto path = challenge.realm.find('/', challenge.realm.find("://") + 3);
+    const std::string origin = challenge.realm.substr(0, path);
     // A password goes over TLS, or where the registry itself is: a loopback address.
     if (!origin.starts_with("https://") && origin != origin_.ToString())
       return Fail(Error::Denied("the registry wants a login at an address without TLS"));
-    std::string target = path == std::string::npos ? "/" : challenge->realm.substr(path);
+    std::string target = path == std::string::npos ? "/" : challenge.realm.substr(path);
     target += target.contains('?') ? "&" : "?";
-    const std::string scope = challenge->scope.empty() ? "repository:" + repository + ":pull" : challenge->scope;
-    target += "service=" + http::Escape(challenge->service) + "&scope=" + http::Escape(scope);
+    const std::string scope = challenge.scope.empty() ? "repository:" + repository + ":pull" : challenge.scope;
+    target += "service=" + http::Escape(challenge.service) + "&scope=" + http::Escape(scope);
     http::Request request{.target = target, .timeout = options_.timeout, .max_response_bytes = kMaxTokenAnswer};
     request.headers = {{"User-Agent", options_.user_agent}};
     if (!basic.empty()) request.headers.emplace_back("Authorization", basic);
@@ -235,11 +267,15 @@ class HttpRegistry final : public Registry {
     if (!client) return Fail(std::move(client).error().While("log in to the registry"));
     const auto reply = (*client)->Send(request, stop);
     if (!reply) return Fail(Error(reply.error()).While("log in to the registry"));
-    if (reply->status != 200) return Fail(OfStatus(reply->status).While("log in to the registry"));
-    return TakeToken(repository, reply->body);
+    if (reply->status == 200) return TakeToken(reply->body);
+    Error error = ErrorOfResponse(*reply).While("log in to the registry");
+    // The token service's status says nothing about the resource.
+    if (error.kind == ErrorKind::kNotFound || error.http_status == 400) error.kind = ErrorKind::kDenied;
+    error.http_status = 0;
+    return Fail(std::move(error));
   }
 
-  Result<std::string> TakeToken(const std::string& repository, const std::string& body) {
+  Result<Token> TakeToken(const std::string& body) {
     const auto json = ParseJson(body, {.max_bytes = kMaxTokenAnswer});
     std::string token;
     Duration life = kUsualTokenLife;
@@ -252,8 +288,7 @@ class HttpRegistry final : public Registry {
         life = std::chrono::seconds(std::clamp<std::int64_t>(it->get<std::int64_t>(), 0, 86'400));
     }
     if (token.empty()) return Fail(Error::Transient("log in to the registry: the answer has no token"));
-    Keep(repository, "Bearer " + token, clock_.Mono() + std::max<Duration>(life - kTokenMargin, 0s));
-    return "Bearer " + token;
+    return Token{"Bearer " + token, clock_.Mono() + std::max<Duration>(life - kTokenMargin, 0s)};
   }
 
   std::string Known(const std::string& repository) {
@@ -261,11 +296,11 @@ class HttpRegistry final : public Registry {
     const auto it = tokens_.find(repository);
     return it != tokens_.end() && clock_.Mono() < it->second.until ? it->second.text : "";
   }
-  void Keep(const std::string& repository, std::string text, MonoTime until) {
+  void Keep(const std::string& repository, Token token) {
     constexpr std::size_t kMaxTokens = 1000;
     std::scoped_lock lock(mutex_);
     if (tokens_.size() >= kMaxTokens) tokens_.clear();
-    tokens_[repository] = {std::move(text), until};
+    tokens_[repository] = std::move(token);
   }
 
   const RegistryOptions options_;
@@ -291,26 +326,8 @@ Result<std::unique_ptr<Registry>> MakeRegistry(RegistryOptions options, Clock& c
                                         std::move(make_client));
 }
 
-Result<std::optional<Login>> ReadLogin(std::string_view config_json, std::string_view host) {
-  const Error unreadable =
-      Error::Invalid("is no file of registry logins: write {\"auths\": {\"<host>\": {\"auth\": …}}}");
-  const auto json = ParseJson(config_json, {.max_bytes = kMaxLoginFile});
-  if (!json || !json->is_object()) return Fail(unreadable);
-  const auto auths = json->find("auths");
-  if (auths == json->end()) return std::nullopt;
-  if (!auths->is_object()) return Fail(unreadable);
-  for (const auto& [name, entry] : auths->items()) {
-    std::string_view known = name;  // some tools write an address
-    if (known.starts_with("https://")) known.remove_prefix(8);
-    if (known.substr(0, known.find('/')) != host || !entry.is_object()) continue;
-    const auto auth = entry.find("auth");
-    if (auth == entry.end() || !auth->is_string()) continue;
-    const auto pair = crypto::DecodeBase64(auth->get<std::string>());
-    const auto colon = pair ? pair->find(':') : std::string::npos;
-    if (colon == std::string::npos) return Fail(unreadable);
-    return Login{pair->substr(0, colon), pair->substr(colon + 1)};
-  }
-  return std::nullopt;
+bool IsDigest(std::string_view text) {
+  return text.starts_with("sha256:") && text.size() == 71 && text.find_first_not_of("0123456789abcdef", 7) == text.npos;
 }
 
 }  // namespace rempart::oci

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -14,12 +13,9 @@
 #include "src/base/clock.h"
 #include "src/base/result.h"
 #include "src/http/client.h"
+#include "src/oci/logins.h"
 
 namespace rempart::oci {
-
-struct Login {
-  std::string user, password;
-};
 
 using MakeClient =
     std::function<Result<std::unique_ptr<http::Client>>(const std::string& origin, http::TlsOptions tls)>;
@@ -27,8 +23,9 @@ using MakeClient =
 struct RegistryOptions {
   std::string host;    // "registry.example:5000"; plain HTTP for loopback addresses alone
   std::string ca_pem;  // the only authorities trusted; empty: those of the system
-  // Asked for each time that the registry wants to know who is there. Nothing: nobody in particular.
-  std::function<std::optional<Login>()> login;
+  // Called whenever the registry asks for a login; they are tried in order. With none, or after an error, access is
+  // anonymous.
+  std::function<Result<std::vector<Login>>(const std::string& repository)> logins;
   std::string user_agent;
   std::chrono::milliseconds timeout{20'000};  // of each exchange
 };
@@ -63,8 +60,7 @@ class Registry {
 // Nothing is sent yet. Errors: kInvalid, of host and certificates.
 Result<std::unique_ptr<Registry>> MakeRegistry(RegistryOptions options, Clock& clock, MakeClient make_client);
 
-// The login for `host` in a file as `docker login` writes it (config.json: {"auths": {"<host>": {"auth": …}}}); nothing
-// where it has none. kInvalid, without a byte of it, where it cannot be read.
-Result<std::optional<Login>> ReadLogin(std::string_view config_json, std::string_view host);
+// Whether it is "sha256:" and 64 lower-case hex digits.
+bool IsDigest(std::string_view text);
 
 }  // namespace rempart::oci

@@ -141,11 +141,12 @@ def the_login_for_registries_is_where_the_operator_looks(chart: Path) -> None:
     for values in (LOGIN, KEYS | LOGIN):
         pod = pod_of(render(chart, copy.deepcopy(values)), "Deployment", "rempart")
         container = pod["containers"][0]
-        file = next(one.split("=", 1)[1] for one in container["args"] if one.startswith("--registry-login-file="))
-        mount = next(one for one in container["volumeMounts"] if file.startswith(one["mountPath"] + "/"))
+        folder = next(one.split("=", 1)[1] for one in container["args"] if one.startswith("--registry-login-file="))
+        mount = next(one for one in container["volumeMounts"] if one["mountPath"] == folder)
         secret = next(one["secret"] for one in pod["volumes"] if one["name"] == mount["name"])
         assert secret["secretName"] == "logins"
-        assert secret["items"] == [{"key": ".dockerconfigjson", "path": file.removeprefix(mount["mountPath"] + "/")}]
+        assert secret["items"] == [{"key": key, "path": key} for key in (".dockerconfigjson", ".dockercfg")]
+        assert secret["optional"], "a pull Secret has only one of the two keys"
 
 
 def the_notes_show_each_definition_to_kubectl(chart: Path) -> None:

@@ -7,6 +7,8 @@
 
 #include "operator/airlock/image_signature.h"
 #include "src/crypto/digest.h"
+#include "src/oci/error_response.h"
+#include "src/oci/platforms.h"
 #include "src/oci/registry.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -44,14 +46,9 @@ void AskRegistry(const std::string& text, const std::string& digest) {
                                    const http::TlsOptions&) -> Result<std::unique_ptr<http::Client>> {
     return std::make_unique<Parrot>(text);
   };
-  const auto registry = oci::MakeRegistry({.host = "registry.example",
-                                           .ca_pem = "",
-                                           .login =
-                                               [] {
-                                                 return oci::Login{"user", "password"};
-                                               },
-                                           .user_agent = "fuzz"},
-                                          clock, make_client);
+  const auto logins = [](const std::string&) { return std::vector<oci::Login>{{"old", "expired"}, {"new", "valid"}}; };
+  const auto registry = oci::MakeRegistry(
+      {.host = "registry.example", .ca_pem = "", .logins = logins, .user_agent = "fuzz"}, clock, make_client);
   fuzz::Must(registry.has_value(), "the registry can be asked");
   const auto manifest = (*registry)->GetManifest("acme/web", "latest", {});
   if (manifest) fuzz::Must(manifest->digest == digest, "a manifest has the digest of its bytes");
@@ -59,6 +56,7 @@ void AskRegistry(const std::string& text, const std::string& digest) {
   fuzz::Must(!blob, "nothing passes under another digest");
   if (const auto found = (*registry)->Referrers("acme/web", digest, {}))
     fuzz::Must(found->size() <= oci::kMaxReferrers, "referrers are bounded");
+  (void)oci::CheckPlatforms(**registry, "acme/web", text, {});
   (void)airlock::GatherSignatures(**registry, "acme/web", digest, {});
 }
 
@@ -75,7 +73,9 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     fuzz::Must(airlock::SignatoriesOf(layers, digest, signatories).empty(),
                "no text signs an image with its own digest");
   }
-  if (const auto login = oci::ReadLogin(text, "registry.example"); login && *login)
-    fuzz::Must((*login)->user.find(':') == std::string::npos, "a user's name ends at the colon");
+  if (const auto logins = oci::FindLogins(text, "registry.example", "acme/web"))
+    fuzz::Must(logins->size() <= oci::kMaxLogins, "logins are bounded");
+  const std::string message = oci::ErrorOfResponse({412, {}, text}).message;
+  fuzz::Must(message.size() < 600 && !message.contains('\n'), "an error is one bounded line");
   return 0;
 }

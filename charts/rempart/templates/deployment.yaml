@@ -69,7 +69,7 @@ spec:
         - --keys-ca-file=/etc/rempart-keys/ca.crt
         {{- end }}
         {{- if $login }}
-        - --registry-login-file=/etc/rempart-registry/config.json
+        - --registry-login-file=/etc/rempart-registry
         {{- end }}
         {{- if $tokens }}
         - --service-tokens=/etc/rempart-services
@@ -122,7 +122,7 @@ spec:
       - name: registry-login
         secret:
           secretName: {{ $login }}
-          items: [{key: .dockerconfigjson, path: config.json}]
+          items: [{key: .dockerconfigjson, path: .dockerconfigjson}, {key: .dockercfg, path: .dockercfg}]
           optional: true
       {{- end }}
       {{- if $tokens }}

@@ -10,6 +10,7 @@ namespace rempart::oci::registry_test {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 
 // What was asked where, and the answers in their order.
@@ -41,9 +42,13 @@ class ScriptedClient final : public http::Client {
 class RegistryTest : public ::testing::Test {
  protected:
   std::unique_ptr<Registry> Open(const std::optional<Login>& login = {}) {
+    if (login) logins_->push_back(*login);
     auto registry =
-        MakeRegistry({.host = "r.example", .ca_pem = "", .login = [login] { return login; }, .user_agent = "t"}, clock_,
-                     [this](const std::string& origin, const http::TlsOptions&) {
+        MakeRegistry({.host = "r.example",
+                      .ca_pem = "",
+                      .logins = [this](const std::string&) { return logins_; },
+                      .user_agent = "t"},
+                     clock_, [this](const std::string& origin, const http::TlsOptions&) {
                        return Result<std::unique_ptr<http::Client>>(std::make_unique<ScriptedClient>(script_, origin));
                      });
     EXPECT_TRUE(registry);
@@ -56,6 +61,9 @@ class RegistryTest : public ::testing::Test {
 
   SimClock clock_;
   Script script_;
+  Result<std::vector<Login>> logins_;
+  const http::Headers basic_ = {{"WWW-Authenticate", "Negotiate"}, {"WWW-Authenticate", "Basic realm=x"}};
+  const http::Headers bearer_ = {{"WWW-Authenticate", R"(Bearer realm="https://auth.example/token")"}};
   const std::string index_ = R"({"manifests":[{"digest":")" + Digest("a") + R"("},{"digest":"sha512:0"},7]})";
   const http::Headers index_type_ = {{"Content-Type", "application/vnd.oci.image.index.v1+json"}};
 };
@@ -138,7 +146,7 @@ TEST_F(RegistryTest, ReferrersComeInPages) {
 
 TEST_F(RegistryTest, WithoutTheApiThereIsATag) {
   const auto registry = Open();
-  for (const int status : {404, 400, 406, 200}) {  // and one that answers with a page for people
+  for (const int status : {404, 400, 405, 406, 501, 200}) {  // and one that answers with a page for people
     Answer(status, "<html>", {{"Content-Type", "text/html"}});
     Answer(200, index_);
     EXPECT_THAT(*registry->Referrers("a", Digest("x"), {}), ElementsAre(Digest("a"))) << status;
@@ -152,17 +160,77 @@ TEST_F(RegistryTest, WithoutTheApiThereIsATag) {
   EXPECT_EQ(registry->Referrers("a", Digest("x"), {}).error().kind, ErrorKind::kTransient);
 }
 
-TEST(ReadLogin, FindsTheHost) {
-  constexpr std::string_view kFile =
-      R"({"auths":{"other":{"auth":"eDp5"},"https://r.example/v1/":{"auth":"dTpwOnE="}}})";
-  const auto login = ReadLogin(kFile, "r.example");
-  ASSERT_TRUE(login && *login);
-  EXPECT_EQ((*login)->user, "u");
-  EXPECT_EQ((*login)->password, "p:q");
-  EXPECT_FALSE(*ReadLogin(kFile, "none.example"));
-  EXPECT_FALSE(*ReadLogin("{}", "r.example"));
-  for (const char* bad : {"", "[]", R"({"auths":7})", R"({"auths":{"r.example":{"auth":"!"}}})"})
-    EXPECT_FALSE(ReadLogin(bad, "r.example")) << bad;
+TEST_F(RegistryTest, AnImageUnderItsOwnReferrersTagHasNoReferrers) {
+  for (const std::string& image : {std::string(R"({"layers":[]})"), index_}) {
+    Answer(404);
+    Answer(200, image);
+    EXPECT_TRUE(Open()->Referrers("a", Digest(image), {}).value().empty());
+  }
+}
+
+TEST_F(RegistryTest, ANullListOfReferrersIsEmpty) {
+  Answer(200, R"({"manifests":null})", index_type_);
+  EXPECT_TRUE(Open()->Referrers("a", Digest("x"), {}).value().empty());
+}
+
+TEST_F(RegistryTest, ErrorsHaveTheRegistrysOwnText) {
+  const auto message = [&](int status, const std::string& body) {
+    Answer(status, body);
+    return Open()->GetManifest("a", "t", {}).error().message;
+  };
+  EXPECT_THAT(message(412, R"({"errors":[{"code":"PROJECTPOLICYVIOLATION","message":"3\nCVEs","detail":{}}]})"),
+              EndsWith("412: PROJECTPOLICYVIOLATION: 3 CVEs"));
+  EXPECT_THAT(message(403, R"({"errors":[{"code":"DENIED","detail":"quota"},7,{"message":"b"}]})"),
+              EndsWith("DENIED: quota; b"));
+  EXPECT_THAT(message(429, "slow down"), EndsWith("429: slow down"));
+  EXPECT_THAT(message(403, "<Error><Signature>s3cret</Signature></Error>"), EndsWith("(403)"));
+  EXPECT_THAT(message(500, R"({"errors":7})"), EndsWith("500"));
+  EXPECT_LT(message(500, std::string(1'000'000, '\xff')).size(), 600U);
+  Answer(401, "", bearer_);
+  EXPECT_THAT(message(401, R"({"details":"the account has expired"})"), HasSubstr("the account has expired"));
+}
+
+TEST_F(RegistryTest, TriesEachLoginAndKeepsTheOneThatWorks) {
+  logins_ = std::vector<Login>{{"expired", "x"}, {"forbidden", "x"}, {"hidden", "x"}, {"u", "p"}};
+  const auto registry = Open();
+  for (const int status : {401, 401, 403, 404, 200, 200}) Answer(status, "", basic_);
+  EXPECT_TRUE(registry->GetManifest("a", "t", {}));
+  EXPECT_TRUE(registry->GetManifest("a", "t", {}));
+  EXPECT_THAT(script_.asked.back(), EndsWith("Basic dTpw"));
+}
+
+TEST_F(RegistryTest, TriesTheNextLoginAtTheTokenService) {
+  logins_ = std::vector<Login>{{"expired", "x"}, {"u", "p"}};
+  Answer(401, "", bearer_);
+  Answer(401);
+  Answer(200, R"({"token":"t"})");
+  Answer(404);
+  EXPECT_EQ(Open()->GetManifest("a", "t", {}).error().kind, ErrorKind::kNotFound);
+}
+
+TEST_F(RegistryTest, ForgetsALoginThatLostItsPermission) {
+  const auto registry = Open(Login{"old", "x"});
+  for (const int status : {401, 200, 403, 401, 200}) Answer(status, "", basic_);
+  EXPECT_TRUE(registry->GetManifest("a", "t", {}));
+  logins_ = std::vector<Login>{{"u", "p"}};
+  EXPECT_FALSE(registry->GetManifest("a", "t", {}));
+  EXPECT_TRUE(registry->GetManifest("a", "t", {}));
+  EXPECT_THAT(script_.asked.at(3), EndsWith("/manifests/t"));
+  EXPECT_THAT(script_.asked.back(), EndsWith("Basic dTpw"));
+}
+
+TEST_F(RegistryTest, UnreadableLoginsMatterOnlyIfAnonymousAccessIsDenied) {
+  logins_ = Fail(Error::Invalid("the file is malformed"));
+  for (const int status : {401, 200, 200}) Answer(status, R"({"token":"t"})", bearer_);
+  EXPECT_TRUE(Open()->GetManifest("a", "t", {}));
+  Answer(401, "", basic_);
+  EXPECT_THAT(Open()->GetManifest("a", "t", {}).error().message, HasSubstr("the file is malformed"));
+}
+
+TEST_F(RegistryTest, AMissingTokenServiceIsNotAMissingSignature) {
+  Answer(401, "", bearer_);
+  Answer(404);
+  EXPECT_EQ(Open()->Referrers("a", Digest("x"), {}).error().kind, ErrorKind::kDenied);
 }
 
 }  // namespace

@@ -25,6 +25,7 @@ constexpr std::array<std::string_view, 2> kStatementTypes = {"https://in-toto.io
 constexpr std::size_t kMaxLayer = 256 * 1024;
 constexpr std::size_t kMaxLayers = 1'000;  // in all, as many as cosign takes of one manifest
 constexpr std::size_t kMaxSubjects = 1'024;
+constexpr int kMaxUnanswered = 3;  // requests for one image; each may have cost a whole timeout
 
 // A member under either of its names: protobuf's JSON may have dsseEnvelope and dsse_envelope.
 const Json* Member(const Json* object, const char* name, const char* other = nullptr) {
@@ -37,30 +38,79 @@ std::string TextOf(const Json* value) {
   return value != nullptr && value->is_string() ? value->get<std::string>() : "";
 }
 
-Status AddLayers(oci::Registry& registry, const std::string& repository, const std::string& manifest,
-                 const std::string& subject, std::vector<SignatureLayer>& found, const std::stop_token& stop) {
-  const auto json = ParseJson(manifest, {.max_bytes = oci::kMaxManifest});
-  if (!json) return {};  // somebody else's rubbish
-  if (!subject.empty() && TextOf(Member(Member(&*json, "subject"), "digest")) != subject) return {};
-  const Json* layers = Member(&*json, "layers");
-  if (layers == nullptr || !layers->is_array()) return {};
-  for (const Json& layer : *layers) {
+// Collects the signatures of one image, and continues past what cannot be read.
+class SignatureCollector {
+ public:
+  SignatureCollector(oci::Registry& registry, std::string repository, std::stop_token stop)
+      : registry_(registry), repository_(std::move(repository)), stop_(std::move(stop)) {}
+
+  void ReadTag(const std::string& digest) {
+    const auto manifest =
+        registry_.GetManifest(repository_, "sha256-" + digest.substr(digest.find(':') + 1) + ".sig", stop_);
+    if (manifest)
+      ReadLayers(manifest->bytes, "");
+    else if (manifest.error().kind != ErrorKind::kNotFound)
+      RecordFailure(manifest.error());
+  }
+
+  void ReadReferrers(const std::string& digest) {
+    if (stopped_) return;
+    const auto referrers = registry_.Referrers(repository_, digest, stop_);
+    if (!referrers) return RecordFailure(referrers.error());
+    for (const std::string& referrer : *referrers) {
+      if (stopped_) return;
+      if (const auto manifest = registry_.GetManifest(repository_, referrer, stop_))
+        ReadLayers(manifest->bytes, digest);
+      else
+        RecordFailure(manifest.error());
+    }
+  }
+
+  Result<GatheredSignatures> Finish() && {
+    if (found_.unreadable && found_.unreadable->kind == ErrorKind::kCancelled) return Fail(*found_.unreadable);
+    return std::move(found_);
+  }
+
+ private:
+  void ReadLayers(const std::string& manifest, const std::string& subject) {
+    const auto json = ParseJson(manifest, {.max_bytes = oci::kMaxManifest});
+    if (!json || (!subject.empty() && TextOf(Member(Member(&*json, "subject"), "digest")) != subject)) return;
+    const Json* layers = Member(&*json, "layers");
+    if (layers == nullptr || !layers->is_array()) return;
+    for (const Json& layer : *layers)
+      if (!stopped_) ReadLayer(layer);
+  }
+
+  void ReadLayer(const Json& layer) {
     const std::string type = TextOf(Member(&layer, "mediaType")), digest = TextOf(Member(&layer, "digest"));
     const Json* size = Member(&layer, "size");
     const bool small = size != nullptr && size->is_number_unsigned() && size->get<std::uint64_t>() <= kMaxLayer;
-    if ((type != kSimpleSigning && type != kBundle) || !small || !digest.starts_with("sha256:")) continue;
-    if (found.size() == kMaxLayers)
-      return Fail(Error::Invalid("the image has more than 1000 signatures in the registry: take some away"));
-    auto bytes = registry.GetBlob(repository, digest, kMaxLayer, stop);
-    if (!bytes && bytes.error().kind == ErrorKind::kNotFound) {
-      found.push_back({.media_type = type, .missing = true});
-      continue;
+    if ((type != kSimpleSigning && type != kBundle) || !small || !oci::IsDigest(digest)) return;
+    if (++layers_read_ > kMaxLayers) {
+      stopped_ = true;
+      return RecordFailure(Error::Invalid("the image has more than 1000 signatures in the registry: take some away"));
     }
-    if (!bytes) return Fail(std::move(bytes).error());
-    found.push_back({type, *std::move(bytes), TextOf(Member(Member(&layer, "annotations"), kSignatureAnnotation))});
+    auto bytes = registry_.GetBlob(repository_, digest, kMaxLayer, stop_);
+    if (!bytes) return RecordFailure(bytes.error());
+    found_.layers.push_back(
+        {type, *std::move(bytes), TextOf(Member(Member(&layer, "annotations"), kSignatureAnnotation))});
   }
-  return {};
-}
+
+  // Keeps the first failure, or the one that ends the search.
+  void RecordFailure(const Error& error) {
+    if (error.kind == ErrorKind::kTransient && (error.http_status == 0 || error.http_status == 429)) ++unanswered_;
+    stopped_ = stopped_ || error.kind == ErrorKind::kCancelled || unanswered_ == kMaxUnanswered;
+    if (!found_.unreadable || stopped_) found_.unreadable = error;
+  }
+
+  oci::Registry& registry_;
+  const std::string repository_;
+  const std::stop_token stop_;
+  GatheredSignatures found_;
+  std::size_t layers_read_ = 0;
+  int unanswered_ = 0;
+  bool stopped_ = false;
+};
 
 // The bytes that were signed and their signature, where they say that this image is signed.
 struct Signed {
@@ -104,29 +154,12 @@ std::optional<Signed> ReadBundle(const SignatureLayer& layer, std::string_view d
 
 }  // namespace
 
-Result<std::vector<SignatureLayer>> GatherSignatures(oci::Registry& registry, const std::string& repository,
-                                                     const std::string& digest, std::stop_token stop) {
-  std::vector<SignatureLayer> found;
-  const auto older = registry.GetManifest(repository, "sha256-" + digest.substr(digest.find(':') + 1) + ".sig", stop);
-  if (older) {
-    if (auto added = AddLayers(registry, repository, older->bytes, "", found, stop); !added)
-      return Fail(std::move(added).error());
-  } else if (older.error().kind != ErrorKind::kNotFound) {
-    return Fail(Error(older.error()));
-  }
-  const auto referrers = registry.Referrers(repository, digest, stop);
-  if (!referrers) return Fail(Error(referrers.error()));
-  for (const std::string& referrer : *referrers) {
-    const auto manifest = registry.GetManifest(repository, referrer, stop);
-    if (!manifest && manifest.error().kind == ErrorKind::kNotFound) {
-      found.push_back({.missing = true});
-      continue;
-    }
-    if (!manifest) return Fail(Error(manifest.error()));
-    if (auto added = AddLayers(registry, repository, manifest->bytes, digest, found, stop); !added)
-      return Fail(std::move(added).error());
-  }
-  return found;
+Result<GatheredSignatures> GatherSignatures(oci::Registry& registry, const std::string& repository,
+                                            const std::string& digest, std::stop_token stop) {
+  SignatureCollector collector(registry, repository, std::move(stop));
+  collector.ReadTag(digest);
+  collector.ReadReferrers(digest);
+  return std::move(collector).Finish();
 }
 
 std::vector<std::string> SignatoriesOf(std::span<const SignatureLayer> layers, std::string_view digest,

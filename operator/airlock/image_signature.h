@@ -6,6 +6,7 @@
 // nor which of the products it is: hence versions only grow, and keys are tied to repositories.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -23,12 +24,18 @@ struct SignatureLayer {
   std::string media_type;
   std::string bytes;
   std::string signature;  // of the older format: the annotation, in base64
-  bool missing = false;   // the registry lists it, and does not have it: it may be on its way
 };
 
-// Asks all three places. Errors: whatever keeps the answer from being known; what is not there is none.
-Result<std::vector<SignatureLayer>> GatherSignatures(oci::Registry& registry, const std::string& repository,
-                                                     const std::string& digest, std::stop_token stop);
+struct GatheredSignatures {
+  std::vector<SignatureLayer> layers;
+  // Set if something that may be a signature could not be read; kNotFound if the registry lists it and does not have
+  // it. A good signature among `layers` still counts, but without one the image is not known to be unsigned.
+  std::optional<Error> unreadable;
+};
+
+// Reads the .sig tag and the referrers. Blocks. Errors: kCancelled.
+Result<GatheredSignatures> GatherSignatures(oci::Registry& registry, const std::string& repository,
+                                            const std::string& digest, std::stop_token stop);
 
 // The names of those who signed the image with this digest, each once, in their order. Pure. What cannot be read is
 // nobody's signature.

@@ -6,14 +6,67 @@
 #include <vector>
 
 #include "operator/airlock/image_signature.h"
+#include "src/base/text.h"
+#include "src/oci/platforms.h"
 
 namespace rempart::airlock {
 
 using api::Say;
 
+namespace {
+
+constexpr std::size_t kMaxPlatformNotes = 500;
+
+// A missing image is a transient error: it may still be being copied.
+Result<oci::Manifest> ReadImageManifest(const api::ReleaseImage& image, oci::Registry& registry, api::Language language,
+                                        const std::stop_token& stop) {
+  auto manifest = registry.GetManifest(image.repository, image.digest, stop);
+  if (manifest || manifest.error().kind != ErrorKind::kNotFound) return manifest;
+  std::string message = Say(language, "image {}: {} is not in the registry", "image {} : {} n'est pas dans le registre",
+                            image.name, image.ref());
+  if (!manifest.error().reason.empty()) message += " (" + manifest.error().message + ")";
+  return Fail(Error::Transient(std::move(message)));
+}
+
+// kNotFound only if the image is known to be unsigned. That is retried too: a signature may follow its image.
+Error ExplainNoSignature(const api::ReleaseImage& image, const GatheredSignatures& signatures,
+                         const std::vector<api::Signatory>& signatories, api::Language language) {
+  if (signatures.unreadable && signatures.unreadable->kind == ErrorKind::kNotFound)
+    return Error::Transient(Say(language, "image {}: the registry lists a signature of {} that it does not have",
+                                "image {} : le registre annonce une signature de {} qu'il n'a pas", image.name,
+                                image.ref()));
+  if (signatures.unreadable)
+    return Error(*signatures.unreadable)
+        .While(Say(language, "image {}: no valid signature among what could be read",
+                   "image {} : aucune signature valide parmi ce qui a pu être lu", image.name));
+  std::string wanted;
+  for (const auto& one : signatories) wanted += (wanted.empty() ? "" : ", ") + one.name;
+  return Error::NotFound(Say(language, "image {}: {} is not signed by any of: {}",
+                             "image {} : {} n'est signée par aucun de : {}", image.name, image.ref(), wanted));
+}
+
+// Fails if no platform can be pulled. A mirror may hold only the platforms that its cluster runs, so other missing ones
+// are returned as a note for the message.
+Result<std::string> CheckImagePlatforms(const api::ReleaseImage& image, const oci::Manifest& manifest,
+                                        oci::Registry& registry, api::Language language, const std::stop_token& stop) {
+  auto platforms = oci::CheckPlatforms(registry, image.repository, manifest.bytes, stop);
+  if (!platforms) return Fail(std::move(platforms).error().While("image " + image.name));
+  if (platforms->present == 0)
+    return Fail(Error::Transient(
+        Say(language, "image {}: no platform of the index {} is in the registry: copy it with its manifests",
+            "image {} : aucune plateforme de l'index {} n'est dans le registre : copiez-le avec ses manifestes",
+            image.name, image.ref())));
+  if (platforms->missing.empty()) return "";
+  return Say(language, "; image {} is not in the registry for {}", " ; l'image {} n'est pas dans le registre pour {}",
+             image.name, fmt::format("{}", fmt::join(platforms->missing, ", ")));
+}
+
+}  // namespace
+
 Result<Verification> VerifyRelease(const api::Release& release, const api::Airlock& airlock, oci::Registry& registry,
                                    api::Language language, std::stop_token stop) {
-  std::string signers;
+  std::string signers, notes;
+  std::vector<VerifyingKey> keys;
   for (const api::ReleaseImage& image : release.images) {
     std::vector<api::Signatory> signatories;
     for (const api::Signatory& one : airlock.signatories)
@@ -26,37 +79,30 @@ Result<Verification> VerifyRelease(const api::Release& release, const api::Airlo
               image.repository),
           true};
     }
-    const auto manifest = registry.GetManifest(image.repository, image.digest, stop);
-    // It may be on its way into the registry: asked again, like all that is not known.
-    if (!manifest && manifest.error().kind == ErrorKind::kNotFound)
-      return Fail(Error::Transient(Say(language, "image {}: {} is not in the registry",
-                                       "image {} : {} n'est pas dans le registre", image.name, image.ref())));
-    if (!manifest) return Fail(Error(manifest.error()));
-    const auto layers = GatherSignatures(registry, image.repository, image.digest, stop);
-    if (!layers) return Fail(Error(layers.error()));
-    const auto names = SignatoriesOf(*layers, image.digest, signatories);
-    if (names.empty() && std::ranges::any_of(*layers, &SignatureLayer::missing))
-      return Fail(Error::Transient(Say(language, "image {}: the registry lists a signature of {} that it does not have",
-                                       "image {} : le registre annonce une signature de {} qu'il n'a pas", image.name,
-                                       image.ref())));
-    if (names.empty()) {
-      // A signature may follow its image: this is looked at again, too.
-      std::string wanted;
-      for (const auto& one : signatories) wanted += (wanted.empty() ? "" : ", ") + one.name;
-      return Fail(
-          Error::NotFound(Say(language, "image {}: {} is not signed by any of: {}",
-                              "image {} : {} n'est signée par aucun de : {}", image.name, image.ref(), wanted)));
+    const auto manifest = ReadImageManifest(image, registry, language, stop);
+    if (!manifest) return Fail(manifest.error());
+    const auto signatures = GatherSignatures(registry, image.repository, image.digest, stop);
+    if (!signatures) return Fail(signatures.error());
+    const auto names = SignatoriesOf(signatures->layers, image.digest, signatories);
+    if (names.empty()) return Fail(ExplainNoSignature(image, *signatures, signatories, language));
+    const auto note = CheckImagePlatforms(image, *manifest, registry, language, stop);
+    if (!note) return Fail(note.error());
+    notes += *note;
+    for (const std::string& name : names) {
+      if (std::ranges::find(keys, name, &VerifyingKey::name) == keys.end())
+        signers += (signers.empty() ? "" : ", ") + name;
+      keys.push_back({image.name, name, std::ranges::find(signatories, name, &api::Signatory::name)->key.id()});
     }
-    for (const std::string& name : names)
-      if (!signers.contains(name)) signers += (signers.empty() ? "" : ", ") + name;
   }
-  return Verification{Verification::kVerified, Say(language, "signed by {}", "signée par {}", signers), true};
+  return Verification{Verification::kVerified,
+                      Say(language, "signed by {}", "signée par {}", signers) + CleanText(notes, kMaxPlatformNotes),
+                      true, std::move(keys)};
 }
 
 std::string Verifications::Of(const api::Release& release, const api::Airlock& airlock) {
   std::string of = release.meta.uid + " " + airlock.registry;
   for (const api::Signatory& one : airlock.signatories) {
-    of += " " + one.key.id();
+    of += " " + one.name + "=" + one.key.id();
     for (const std::string& repository : one.repositories) of += "," + repository;
   }
   return of;

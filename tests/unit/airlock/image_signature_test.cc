@@ -40,7 +40,7 @@ class ImageSignatureTest : public ::testing::Test {
   std::vector<std::string> Signatories(const std::string& digest = kDigest) {
     const auto layers = GatherSignatures(registry_, "acme/web", digest, {});
     EXPECT_TRUE(layers) << layers.error().message;
-    return SignatoriesOf(*layers, digest, all_);
+    return SignatoriesOf(layers->layers, digest, all_);
   }
 
   FakeRegistry registry_;
@@ -94,8 +94,7 @@ TEST_F(ImageSignatureTest, EveryChangedByteOfAPayloadIsFound) {
   }
 }
 
-// "Could not be read" is neither signed nor unsigned.
-TEST_F(ImageSignatureTest, WhatCannotBeReadIsAnError) {
+TEST_F(ImageSignatureTest, WhatCannotBeReadIsReportedAndHidesNoOtherSignature) {
   SignOldly();
   Refer("p256.sign");
   const std::string referrer = registry_.referrers[kDigest].front();
@@ -103,8 +102,8 @@ TEST_F(ImageSignatureTest, WhatCannotBeReadIsAnError) {
     for (const Error& error : {Error::Transient("429"), Error::Denied("401")}) {
       registry_.failing = {{place, error}};
       const auto layers = GatherSignatures(registry_, "acme/web", kDigest, {});
-      ASSERT_FALSE(layers) << place;
-      EXPECT_EQ(layers.error().kind, error.kind);
+      EXPECT_EQ(layers.value().unreadable.value().kind, error.kind) << place;
+      EXPECT_THAT(Signatories(), ElementsAre("p256")) << place;
     }
   }
 }
@@ -122,6 +121,17 @@ TEST(Signatory, SignsForItsRepositories) {
   for (const char* mine : {"acme/web", "tools/a", "tools/a/b/c", "one"}) EXPECT_TRUE(vendor.SignsFor(mine)) << mine;
   for (const char* other : {"acme", "acme/web/x", "tools", "toolsmith/a", "one/two", "acmeweb", ""})
     EXPECT_FALSE(vendor.SignsFor(other)) << other;
+}
+
+TEST_F(ImageSignatureTest, ContinuesAfterRefusalsButNotAfterTimeoutsOrAStop) {
+  registry_.referrers[kDigest].assign(10, "sbom");
+  Refer("p256.sign");
+  registry_.failing = {{"sbom", {.kind = ErrorKind::kTransient, .http_status = 412}}};
+  EXPECT_THAT(Signatories(), ElementsAre("p256"));
+  registry_.failing = {{"sbom", Error::Transient("timed out")}};
+  EXPECT_THAT(Signatories(), IsEmpty());
+  registry_.failing = {{kSigTag, Error::Denied("403")}, {"sbom", Error::Cancelled("stopped")}};
+  EXPECT_FALSE(GatherSignatures(registry_, "acme/web", kDigest, {}));
 }
 
 }  // namespace

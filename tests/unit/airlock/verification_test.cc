@@ -2,6 +2,9 @@
 
 #include <gmock/gmock.h>
 
+#include <nlohmann/json.hpp>
+
+#include "src/oci/platforms.h"
 #include "tests/unit/airlock/fake_registry.h"
 #include "tests/unit/airlock/vectors.h"
 
@@ -25,6 +28,15 @@ class VerificationTest : public ::testing::Test {
   void Sign() {
     registry_->Add(Vector("p256.sign.bundle.json"));
     registry_->referrers[image_].push_back(registry_->Add(Vector("p256.sign.referrer.json")));
+  }
+  // The fake does not compare digests, so the signed image can be replaced by an index.
+  void SignIndex(const std::vector<Json>& entries) {
+    Sign();
+    registry_->things[image_] = Json{{"manifests", entries}}.dump();
+  }
+  static Json Platform(const std::string& os, const std::string& architecture) {
+    return {{"digest", "sha256:" + crypto::Sha256Hex(architecture)},
+            {"platform", {{"os", os}, {"architecture", architecture}}}};
   }
   // Asks the registry, as the operator does again after an error.
   Verification Find() {
@@ -115,6 +127,49 @@ TEST_F(VerificationTest, AReleaseMadeAnewIsLookedAtAnew) {
   ASSERT_EQ(Find().result, Verification::kVerified);
   release_.meta.uid = "made anew";
   EXPECT_FALSE(verifications_.Get(release_, airlock_).asked);
+}
+
+TEST_F(VerificationTest, ListsEveryKeyThatVerifiedEachImage) {
+  Sign();
+  registry_->Add(Vector("p384.sign.bundle.json"));
+  registry_->referrers[image_].push_back(registry_->Add(Vector("p384.sign.referrer.json")));
+  airlock_.signatories.push_back({"vend", crypto::VendorKey::FromPem(Vector("p384.pub")).value(), {"acme/web"}});
+  release_.images.push_back({"job", "acme/job", image_});
+  const std::string first = airlock_.signatories[0].key.id(), second = airlock_.signatories[1].key.id();
+  const std::vector<VerifyingKey> keys{{"web", "vendor", first}, {"web", "vend", second}, {"job", "vendor", first}};
+  EXPECT_EQ(Find().keys, keys);
+  EXPECT_EQ(Find().message, "signed by vendor, vend");
+  airlock_.signatories[0].name = "renamed";
+  EXPECT_EQ(Find().keys.at(0).name, "renamed");
+}
+
+TEST_F(VerificationTest, AnIndexNeedsAPlatformAndNamesTheMissingOnes) {
+  SignIndex({Platform("linux", "amd64"), Platform("linux", "arm64"), Platform("unknown", "unknown")});
+  registry_->Add("unknown");
+  EXPECT_EQ(Find().result, Verification::kUnknown);
+  EXPECT_THAT(Find().message, HasSubstr("no platform of the index"));
+  registry_->failing = {{registry_->Add("amd64"), Error::Transient("3 vulnerabilities")}};
+  EXPECT_EQ(Find().message, "image web: platform linux/amd64: 3 vulnerabilities");
+  registry_->failing.clear();
+  EXPECT_EQ(Find().message, "signed by vendor; image web is not in the registry for linux/arm64");
+}
+
+TEST_F(VerificationTest, NestedIndexesAreFollowedWithinALimit) {
+  SignIndex({});
+  EXPECT_THAT(Find().message, HasSubstr("no platform of the index"));
+  const Json nested = {
+      {"digest", registry_->Add(Json{{"manifests", Json::array({Platform("linux", "amd64")})}}.dump())}};
+  SignIndex(std::vector<Json>(oci::kMaxIndexEntries, nested));
+  EXPECT_THAT(Find().message, HasSubstr("more than 128 manifests"));
+  SignIndex(std::vector<Json>(1, nested));
+  EXPECT_THAT(Find().message, HasSubstr("no platform of the index"));
+  registry_->Add("amd64");
+  EXPECT_EQ(Find().message, "signed by vendor");
+}
+
+TEST_F(VerificationTest, AMissingImageHasTheRegistrysExplanation) {
+  registry_->failing = {{image_, {ErrorKind::kNotFound, "project acme not found", "NAME_UNKNOWN"}}};
+  EXPECT_THAT(Find().message, HasSubstr("is not in the registry (project acme not found)"));
 }
 
 }  // namespace

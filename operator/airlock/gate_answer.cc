@@ -45,7 +45,7 @@ std::pair<const Json*, std::string> SampleOf(const Json& data, Language language
   const std::string type = TextOrEmpty(At(data, "resultType"));
   const Json& result = At(data, "result");
   if (type == "scalar") return {&result, ""};
-  if (type != "vector" || !result.is_array())
+  if (type != "vector" || !(result.is_array() || result.is_null()))
     return {nullptr,
             Say(language, "the query gives a {}, and no number", "la requête donne un type {}, et aucun nombre",
                 type.empty() ? "?" : Printable(type, kMaxShown))};
@@ -54,7 +54,37 @@ std::pair<const Json*, std::string> SampleOf(const Json& data, Language language
     return {nullptr, Say(language, "the query has {} series where one is wanted: add them up, as with sum(…)",
                          "la requête donne {} séries et non une seule : additionnez-les, par exemple avec sum(…)",
                          result.size())};
+  if (result[0].contains("histogram"))
+    return {nullptr, Say(language, "the query gives a histogram, and no number: use histogram_quantile(…)",
+                         "la requête donne un histogramme, et aucun nombre : utilisez histogram_quantile(…)")};
   return {&At(result[0], "value"), ""};
+}
+
+// Why a successful answer may lack data; "" if it is complete.
+std::string WarningOf(const Json& document, Language language) {
+  if (const Json& partial = At(document, "isPartial"); partial.is_boolean() && partial.get<bool>())  // VictoriaMetrics
+    return Say(language, "the answer is partial (isPartial): a storage node is unavailable",
+               "la réponse est partielle (isPartial) : un nœud de stockage est indisponible");
+  for (const Json& warning : At(document, "warnings")) {
+    const std::string text = TextOrEmpty(warning);
+    // Advice on the query, which Thanos and some releases of Prometheus 2 list here instead of in `infos`.
+    if (text.starts_with("PromQL info:")) continue;
+    return Say(language, "Prometheus answered with a warning: {}", "Prometheus a répondu avec une mise en garde : {}",
+               Printable(text, kMaxShown));
+  }
+  return "";
+}
+
+// What to change after an HTTP 401; "" if that is not known.
+std::string AdviceOnUnauthorized(const api::Gate& gate, const rest::Answer& answer, Language language) {
+  if (answer.status != 401) return "";
+  if (answer.body.contains("no org id"))  // Mimir
+    return Say(language, "HTTP 401, no org id: name the tenant in prometheus.headers, as X-Scope-OrgID",
+               "HTTP 401, no org id : nommez le locataire dans prometheus.headers, avec X-Scope-OrgID");
+  if (gate.allow_plain_http && !rest::IsConfidential(gate.address))
+    return Say(language, "HTTP 401: no token is sent over plain HTTP: use https:// in prometheus.address",
+               "HTTP 401 : aucun jeton n'est envoyé en HTTP non chiffré : utilisez https:// dans prometheus.address");
+  return "";
 }
 
 }  // namespace
@@ -67,11 +97,16 @@ std::string WantedOf(const api::Gate& gate) {
 }
 
 rest::Call QueryOf(const api::Gate& gate) {
-  return {.path = "api/v1/query", .query = {{"query", gate.query}}, .max_answer_bytes = kLimits.max_bytes};
+  return {.path = "api/v1/query",
+          .query = {{"query", gate.query}},
+          .max_answer_bytes = kLimits.max_bytes,
+          .headers = gate.headers};
 }
 
 GateReply JudgeAnswer(const api::Gate& gate, const Result<rest::Answer>& answer, Language language) {
   if (!answer) return Unknown(answer.error().message);
+  if (std::string advice = AdviceOnUnauthorized(gate, *answer, language); !advice.empty())
+    return Unknown(std::move(advice));
   const auto document = ParseJson(answer->body, kLimits);
   const std::string status = document ? TextOrEmpty(At(*document, "status")) : "";
   if (status == "error")
@@ -81,11 +116,7 @@ GateReply JudgeAnswer(const api::Gate& gate, const Result<rest::Answer>& answer,
     return Unknown(Say(language, "HTTP {} that is no answer of Prometheus: {}",
                        "HTTP {}, qui n'est pas une réponse de Prometheus : {}", answer->status,
                        Printable(answer->body, kMaxShown)));
-  // A part of the data may be missing.
-  if (const Json& warnings = At(*document, "warnings"); warnings.is_array() && !warnings.empty())
-    return Unknown(Say(language, "Prometheus answered with a warning: {}",
-                       "Prometheus a répondu avec une mise en garde : {}",
-                       Printable(TextOrEmpty(warnings[0]), kMaxShown)));
+  if (std::string warning = WarningOf(*document, language); !warning.empty()) return Unknown(std::move(warning));
   const auto [sample, why] = SampleOf(At(*document, "data"), language);
   if (sample == nullptr) return Unknown(why);
   const auto value = NumberOfSample(*sample);

@@ -16,8 +16,8 @@ std::string WantedOf(const api::Gate& gate);
 // GET /api/v1/query of Prometheus' HTTP API, for this moment.
 rest::Call QueryOf(const api::Gate& gate);
 
-// Yes or no for one finite number alone. All else (no data, several series, NaN, warnings, an error, another document)
-// is neither, and is told as it came, shortened.
+// Yes or no for one finite number alone. All else (no data, several series, NaN, warnings, a partial answer, an error,
+// another document) is neither, and is told as it came, shortened.
 GateReply JudgeAnswer(const api::Gate& gate, const Result<rest::Answer>& answer, api::Language language);
 
 }  // namespace rempart::airlock

@@ -5,6 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "src/base/json_members.h"
+
 namespace rempart::airlock {
 namespace {
 
@@ -112,6 +114,18 @@ Json NoticeDocument(const Notice& notice, const NoticeAbout& about, Language lan
           {"version", release.version},
           {"airlock", release.airlock},
           {"region", about.region}};
+}
+
+std::string NotificationBody(const Json& document, api::NotificationFormat format) {
+  const Json body = format == api::NotificationFormat::kChat ? Json{{"text", MemberText(document, "text")}} : document;
+  return body.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+bool ShouldRetryAsChat(api::NotificationFormat format, int http_status) {
+  // Rocket.Chat answers 400; Mattermost 404 for an unknown channel, and 403 if the webhook is locked to its own. After
+  // an outage or a rate limit, a program that reads the JSON must still get all of it.
+  return format == api::NotificationFormat::kJsonThenChat &&
+         (http_status == 400 || http_status == 403 || http_status == 404 || http_status == 422);
 }
 
 }  // namespace rempart::airlock

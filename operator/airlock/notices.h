@@ -66,4 +66,10 @@ struct NoticeAbout {
 };
 Json NoticeDocument(const Notice& notice, const NoticeAbout& about, api::Language language);
 
+// The request body for a NoticeDocument. Chat has `text` alone, because Mattermost and Rocket.Chat read `channel` as
+// the room to post in.
+std::string NotificationBody(const Json& document, api::NotificationFormat format);
+// Whether to send the Chat format after this response.
+bool ShouldRetryAsChat(api::NotificationFormat format, int http_status);
+
 }  // namespace rempart::airlock

@@ -6,15 +6,44 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/airlock/gate_answer.h"
+#include "operator/airlock/query_template.h"
 
 namespace rempart::airlock {
 namespace {
 
+// The body is never shown: Mattermost quotes the secret ID of the webhook in it.
 Sending ResultOf(const Result<rest::Answer>& answer) {
   if (answer && answer->status >= 200 && answer->status < 300) return {Sending::kArrived, ""};
   if (answer) return {Sending::kNotArrived, fmt::format("it was refused with HTTP {}", answer->status)};
   const bool cannot_tell = answer.error().reason == rest::kNoAnswer || answer.error().kind == ErrorKind::kCancelled;
   return {cannot_tell ? Sending::kCannotTell : Sending::kNotArrived, answer.error().message};
+}
+
+// Otherwise anyone who can edit an Airlock could have a host's token sent unencrypted.
+std::string TokenIfConfidential(const Outside::Means& means, const std::string& address) {
+  return rest::IsConfidential(address) ? means.token(rest::HostOf(address)) : "";
+}
+
+Result<rest::Answer> RunMetricQuery(const Outside::Means& means, api::Gate gate, const Question& question,
+                                    const std::string& ca, const std::stop_token& stop) {
+  auto query = ExpandQuery(gate.query, {question.channel, question.wave, question.version});
+  if (!query) return Fail(std::move(query).error());
+  gate.query = *std::move(query);
+  rest::Call call = QueryOf(gate);
+  call.token = TokenIfConfidential(means, gate.address);
+  return means.caller->Do({gate.address, ca, gate.allow_plain_http}, call, stop);
+}
+
+Result<rest::Answer> PostNotification(const Outside::Means& means, const api::Recipient& to, const Json& document,
+                                      const std::string& ca, const std::stop_token& stop) {
+  const auto post = [&](api::NotificationFormat format) {
+    const rest::Call call{
+        .method = "POST", .json = NotificationBody(document, format), .token = TokenIfConfidential(means, to.address)};
+    return means.caller->Do({to.address, ca, to.allow_plain_http}, call, stop);
+  };
+  auto answer = post(to.format);
+  if (answer && ShouldRetryAsChat(to.format, answer->status)) return post(api::NotificationFormat::kChat);
+  return answer;
 }
 
 }  // namespace
@@ -32,9 +61,7 @@ void Outside::Ask(const api::Airlock& airlock, const Question& question, api::La
                [this, gate = *gate, question, language, ca = airlock.services_ca,
                 name = airlock.meta.key.name](const std::stop_token& stop) {
                  const WallTime asked = std::chrono::floor<std::chrono::seconds>(clock_.Now());
-                 rest::Call call = QueryOf(gate);
-                 call.token = means_.token(rest::HostOf(gate.address));
-                 const auto answer = means_.caller->Do({gate.address, ca}, call, stop);
+                 const auto answer = RunMetricQuery(means_, gate, question, ca, stop);
                  if (stop.stop_requested()) return;
                  {
                    const std::scoped_lock lock(mutex_);
@@ -69,11 +96,9 @@ void Outside::Send(const api::Airlock& airlock, const std::string& release, cons
     known_[release].sendings[id] = {Sending::kUnderWay, ""};
   }
   errands_.Run(fmt::format("tell {}/{}", release, id),
-               [this, address = to->address, ca = airlock.services_ca, release, id, name = airlock.meta.key.name,
-                text = document.dump(-1, ' ', false, Json::error_handler_t::replace)](const std::stop_token& stop) {
-                 const auto answer = means_.caller->Do(
-                     {address, ca}, {.method = "POST", .json = text, .token = means_.token(rest::HostOf(address))},
-                     stop);
+               [this, to = *to, ca = airlock.services_ca, release, id, name = airlock.meta.key.name,
+                document](const std::stop_token& stop) {
+                 const auto answer = PostNotification(means_, to, document, ca, stop);
                  {
                    const std::scoped_lock lock(mutex_);
                    const auto known = known_.find(release);

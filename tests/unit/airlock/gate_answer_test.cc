@@ -115,9 +115,44 @@ TEST(GateAnswer, GatesAndRecipientsOfAnAirlockAreRead) {
   EXPECT_THAT(refusal("/prometheus/above", 1), HasSubstr("prometheus.above: must be less than below"));
   EXPECT_THAT(refusal("/every", "10ms"), HasSubstr("every: is too often"));
   EXPECT_THAT(refusal("/failures", 0), HasSubstr("failures: "));
-  gate = good;
+  EXPECT_THAT(refusal("/prometheus/headers/authorization", "x"), HasSubstr("headers.authorization: is a credential"));
+  EXPECT_THAT(refusal("/prometheus/headers/Host", "x"), HasSubstr("headers.Host: is reserved"));
+  EXPECT_THAT(refusal("/prometheus/headers/a b", "x"), HasSubstr("invalid header name"));
+  EXPECT_THAT(refusal("/prometheus/headers/A", "x\r\nB: y"), HasSubstr("headers.A: "));
+  EXPECT_EQ(refusal("/prometheus/headers/X-Scope-OrgID", "a|b"), "");
+  EXPECT_EQ(QueryOf(read().waves[0].gates[0]).headers.at(0).second, "a|b");
+  for (Json* service : {&gate["prometheus"], &notify[0]}) {
+    (*service)["address"] = "http://service.monitoring:9090";
+    EXPECT_THAT(read().invalid, HasSubstr("set allowPlainHTTP: true"));
+    (*service)["allowPlainHTTP"] = true;
+    EXPECT_EQ(read().invalid, "");
+  }
+  notify[0]["format"] = "Chat";
+  EXPECT_EQ(read().recipients.at(0).format, api::NotificationFormat::kChat);
   notify[0]["events"] = {"Everything"};
   EXPECT_THAT(read().invalid, HasSubstr("spec.notify[0].events[0]: \"Everything\" is none of ApprovalNeeded"));
+}
+
+TEST(GateAnswer, PartialDataIsUnknownAndAdviceIsIgnored) {
+  const auto verdict = [](const std::string& members) {
+    const std::string data = R"("data":{"resultType":"vector","result":[{"value":[1,"0"]}],"analysis":{}})";
+    return Judge(rest::Answer{200, "", R"({"status":"success",)" + members + "," + data + "}"}).verdict;
+  };
+  for (const char* complete : {R"("isPartial":false,"stats":{"seriesFetched":"1"})", R"("warnings":null)",
+                               R"("infos":["PromQL info: metric might not be a counter"])",
+                               R"("warnings":["PromQL info: metric might not be a counter"])"})
+    EXPECT_EQ(verdict(complete), Verdict::kYes) << complete;
+  for (const char* partial : {R"("isPartial":true)", R"("warnings":["PromQL info: a","no StoreAPIs matched"])",
+                              R"("warnings":["PromQL warning: a"])"})
+    EXPECT_EQ(verdict(partial), Verdict::kUnknown) << partial;
+}
+
+TEST(GateAnswer, NamesTheFix) {
+  EXPECT_THAT(Judge(rest::Answer{401, "text/plain", "no org id\n"}).message, HasSubstr("X-Scope-OrgID"));
+  EXPECT_THAT(Judge(rest::Answer{401, "", ""}, {.address = "http://vmauth", .allow_plain_http = true}).message,
+              HasSubstr("use https://"));
+  EXPECT_THAT(JudgeData(R"({"resultType":"vector","result":[{"histogram":[1,{}]}]})").message,
+              HasSubstr("histogram_quantile"));
 }
 
 }  // namespace

@@ -124,5 +124,50 @@ TEST_F(OutsideTest, WithoutACallerNobodyIsAsked) {
   outside.Send(airlock, "web-1.0.0", {.event = "WaveBroken", .to = "on-call"}, Json::object());
 }
 
+TEST_F(OutsideTest, APlainHttpQueryNamesTheReleaseAndCarriesNoToken) {
+  airlock.waves[0].gates = {{.name = "errors",
+                             .address = "http://prometheus.monitoring:9090",
+                             .query = "up{a='{{channel}} {{wave}} {{version}}'}",
+                             .allow_plain_http = true}};
+  rest::Call seen;
+  Outside outside(Means([&](const rest::Service& service, const rest::Call& call, std::stop_token) {
+                    EXPECT_TRUE(service.allow_plain_http);
+                    seen = call;
+                    return rest::Answer{};
+                  }),
+                  clock, [this](const std::string& name) { Wake(name); });
+  outside.Ask(airlock, {"web-1.0.0", "canary", "errors", "web", "1.0.0"}, api::Language::kEnglish);
+  AwaitWakes(1);
+  EXPECT_EQ(seen.query.at(0).second, "up{a='web canary 1.0.0'}");
+  EXPECT_EQ(seen.token, "");
+}
+
+TEST_F(OutsideTest, AWebhookThatRejectsTheJsonGetsTheChatFormat) {
+  using enum api::NotificationFormat;
+  using ::testing::ElementsAre;
+  const std::string json = R"({"channel":"web","text":"it broke"})", chat = R"({"text":"it broke"})";
+  Notice notice{.event = "WaveBroken", .to = "on-call"};
+  const auto posted = [&](api::NotificationFormat format, int status_for_json) {
+    std::vector<std::string> bodies;
+    int status = 0;
+    Outside outside(Means([&](const rest::Service&, const rest::Call& call, std::stop_token) {
+                      bodies.push_back(call.json);
+                      status = call.json == chat ? 200 : status_for_json;
+                      return rest::Answer{status};
+                    }),
+                    clock, [this](const std::string& name) { Wake(name); });
+    airlock.recipients[0].format = format;
+    ++notice.tries;
+    outside.Send(airlock, "web-1.0.0", notice, Json::parse(json));
+    AwaitWakes(static_cast<std::size_t>(notice.tries));
+    EXPECT_EQ(outside.StateOf("web-1.0.0", notice).result, status == 200 ? Sending::kArrived : Sending::kNotArrived);
+    return bodies;
+  };
+  for (const int status : {400, 403, 404}) EXPECT_THAT(posted(kJsonThenChat, status), ElementsAre(json, chat));
+  for (const int status : {200, 401, 429, 503}) EXPECT_THAT(posted(kJsonThenChat, status), ElementsAre(json));
+  EXPECT_THAT(posted(kJson, 400), ElementsAre(json));
+  EXPECT_THAT(posted(kChat, 200), ElementsAre(chat));
+}
+
 }  // namespace
 }  // namespace rempart::airlock::outside_test

@@ -24,7 +24,7 @@ operator:
   logFormat: json
   # More environment variables, REMPART_… or others: [{name: …, value: …}]
   env: []
-  # A Secret of the type kubernetes.io/dockerconfigjson, with logins for the registries of airlocks (docs/airlock.md).
+  # A pull Secret (dockerconfigjson or dockercfg) with logins for the registries of airlocks (docs/airlock-services.md).
   registryLoginSecretName: ""
   # A Secret with bearer tokens for the services that airlocks name: each under its host's name, and sent to that host alone.
   serviceTokensSecretName: ""

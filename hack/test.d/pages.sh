@@ -101,7 +101,7 @@ kubectl delete -f approval.json
 follow docs/airlock.md 'kubectl rempart release approve web'
 becomes releases.rempart.dev/web-2.4.1 .status.state Aborted
 echo secret >token.txt
-follow docs/airlock.md 'kubectl -n rempart-system create secret'
+follow docs/airlock-services.md 'kubectl -n rempart-system create secret'
 kubectl get secret service-tokens -n rempart-system
 
 # --- Argo CD keeps its own settings.

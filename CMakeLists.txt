@@ -53,6 +53,7 @@ find_package(spdlog REQUIRED)
 find_package(prometheus-cpp REQUIRED)
 find_package(CLI11 REQUIRED)
 find_library(CPPREST cpprest REQUIRED)  # its own CMake package asks for parts of Boost that nothing here links
+find_library(CCTZ cctz REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 set_property(TARGET PkgConfig::RE2 PROPERTY INTERFACE_COMPILE_OPTIONS)  # its -pthread: one precompiled header has to suit all
@@ -133,6 +134,7 @@ rempart_library(rempart_audit operator/audit rempart_gate)
 rempart_library(rempart_workload operator/workload rempart_qualification)
 rempart_library(rempart_keys operator/keys rempart_qualification rempart_pkcs11)
 rempart_library(rempart_airlock operator/airlock rempart_workload rempart_oci rempart_rest)
+target_link_libraries(rempart_airlock PRIVATE -Wl,--push-state,--as-needed,${CCTZ},--pop-state)
 rempart_library(rempart_cli operator/cli rempart_rules rempart_keys rempart_airlock)
 target_link_libraries(rempart_cli PRIVATE CLI11::CLI11)
 # The definitions stand in the program: which fields a region and a profile may have is written in one place.

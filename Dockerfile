@@ -1,5 +1,5 @@
 # The image of the operator and of the key service: both programs, the libraries they load (with SoftHSM, for those who have
-# no HSM) and the public CA certificates; no shell, no package manager, not root.
+# no HSM), the public CA certificates and the time zones; no shell, no package manager, not root.
 #
 #   docker build --build-arg COMMIT="$(git rev-parse --short HEAD)" -t registry.example/rempart/rempart-operator:0.1.0 .
 #

@@ -24,6 +24,7 @@ spec:
     - {name: Registry, type: string, jsonPath: .spec.registry.host}
     - {name: Quorum, type: integer, jsonPath: .spec.approvals.quorum, description: how many people approve a release}
     - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
+    - {name: Enforced, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="WavesEnforced")].status'}
     - {name: Message, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
     - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
     schema:
@@ -144,7 +145,7 @@ spec:
                           maxLength: 4096
               waves:
                 description: >-
-                  The order in which workloads are updated. A workload belongs to the first wave whose selector matches it; one that
+                  The order in which workloads are updated. A workload belongs to the first wave whose selectors match it; one that
                   none matches is not updated.
                 type: array
                 minItems: 1
@@ -153,46 +154,48 @@ spec:
                 x-kubernetes-list-map-keys: [name]
                 items:
                   type: object
-                  required: [name, selector]
+                  required: [name]
+                  x-kubernetes-validations:
+                  - {rule: has(self.selector) || has(self.namespaceSelector), message: needs selector or namespaceSelector}
                   properties:
                     name:
                       description: What the wave is called.
                       $from: label_value
                     selector:
-                      description: Selects TenantWorkloads by their labels; an empty one selects all.
-                      type: object
-                      x-kubernetes-map-type: atomic
-                      properties:
-                        matchLabels:
-                          type: object
-                          maxProperties: 20
-                          additionalProperties: {type: string, maxLength: 63}
-                        matchExpressions:
-                          type: array
-                          maxItems: 20
-                          x-kubernetes-list-type: atomic
-                          items:
-                            type: object
-                            required: [key, operator]
-                            properties:
-                              key: {type: string, minLength: 1, maxLength: 317}
-                              operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
-                              values:
-                                type: array
-                                maxItems: 100
-                                x-kubernetes-list-type: atomic
-                                items: {type: string, maxLength: 63}
+                      description: Selects workloads by their labels; an empty one selects all.
+                      $from: wave_selector
+                    namespaceSelector:
+                      description: >-
+                        Selects namespaces by their labels. The API server can enforce such a wave, because tenants do not label namespaces.
+                      $from: wave_selector
                     soak:
-                      description: How long all of the wave's workloads have to be ready with the new images, without a break.
+                      description: How long the wave runs the new images before the next wave starts.
                       default: 0s
                       $from: duration
                     maxUnavailable:
-                      description: How many workloads of the wave may be unavailable because of the update.
-                      type: integer
-                      format: int32
+                      description: >-
+                        How many workloads of the wave may be unavailable because of the update: a number, or a percentage (rounded down, at
+                        least 1).
+                      x-kubernetes-int-or-string: true
                       minimum: 1
                       maximum: 10000
+                      pattern: ^(100|[1-9][0-9]?)%$
                       default: 1
+                    # No defaults below: they would change the digest of the rules that stored approvals have signed.
+                    maxFailures:
+                      description: >-
+                        In how many namespaces of the wave the release may fail: a number, or a percentage (rounded down). Within this budget a
+                        failing workload rolls back alone. 0 if unset.
+                      x-kubernetes-int-or-string: true
+                      minimum: 0
+                      maximum: 10000
+                      pattern: ^(100|[1-9]?[0-9])%$
+                    allowNoPods:
+                      description: The wave passes although no pod ran the release. For CronJobs, and workloads that scale to zero.
+                      type: boolean
+                    windows:
+                      description: Maintenance windows of this wave, instead of spec.windows.
+                      $from: maintenance_windows
                     failAfter:
                       description: How long a workload may stay unready with the new images before the wave is broken.
                       default: 10m
@@ -266,6 +269,20 @@ spec:
                             minimum: 1
                             maximum: 100
                             default: 3
+              windows:
+                description: Maintenance windows. Workloads are updated only while one is open. Rollbacks ignore them.
+                $from: maintenance_windows
+              retention:
+                description: If set, old Releases and their approvals are deleted. They stay in status.history.
+                type: object
+                required: [keep]
+                properties:
+                  keep:
+                    description: How many Releases of each channel are kept, besides those that run or that a rollback needs.
+                    type: integer
+                    format: int32
+                    minimum: 1
+                    maximum: 10000
               ca:
                 description: >-
                   The authorities, in PEM, that the certificates of gates and of those who are notified are verified with; those of the
@@ -319,4 +336,33 @@ spec:
                 description: The metadata.generation that this status was worked out from.
                 type: integer
                 format: int64
+              history:
+                description: The releases that have ended, oldest first. An entry outlives its Release.
+                type: array
+                x-kubernetes-list-type: atomic
+                items:
+                  type: object
+                  required: [release, channel, version, state]
+                  properties:
+                    release: {type: string, description: The Release's name.}
+                    uid: {type: string, description: Its uid.}
+                    channel: {type: string, description: Its channel.}
+                    version: {type: string, description: Its version.}
+                    attempt: {type: integer, format: int32, description: The attempt that ended.}
+                    state: {type: string, description: How it ended.}
+                    since: {type: string, format: date-time, description: When it ended.}
+                    message: {type: string, description: Why.}
+                    urgent: {type: string, description: The reason that approvers signed for an urgent release.}
+                    staysOut: {type: boolean, description: A Release of this version that is created again starts as aborted.}
+                    approvals: {$from: approval_records}
+                    keys:
+                      description: The keys that verified its images, as name=id.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: string}
+                    images:
+                      description: Its images, as name=repository@digest.
+                      type: array
+                      x-kubernetes-list-type: atomic
+                      items: {type: string}
               conditions: {$from: conditions}

@@ -168,3 +168,69 @@ service_address:
 allow_plain_http:
   description: Allows an http:// address. The connection is then neither encrypted nor authenticated, and carries no token.
   type: boolean
+
+wave_selector:
+  type: object
+  x-kubernetes-map-type: atomic
+  properties:
+    matchLabels:
+      type: object
+      maxProperties: 20
+      additionalProperties: {type: string, maxLength: 63}
+    matchExpressions:
+      type: array
+      maxItems: 20
+      x-kubernetes-list-type: atomic
+      items:
+        type: object
+        required: [key, operator]
+        properties:
+          key: {type: string, minLength: 1, maxLength: 317}
+          operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
+          values:
+            type: array
+            maxItems: 100
+            x-kubernetes-list-type: atomic
+            items: {type: string, maxLength: 63}
+
+maintenance_windows:
+  type: array
+  minItems: 1
+  maxItems: 20
+  x-kubernetes-list-type: atomic
+  items:
+    type: object
+    required: [start, end, timeZone]
+    properties:
+      days:
+        description: The days on which the window opens. Every day if unset.
+        type: array
+        minItems: 1
+        maxItems: 7
+        x-kubernetes-list-type: set
+        items: {type: string, enum: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]}
+      start:
+        description: When it opens, such as "22:00".
+        type: string
+        pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+      end:
+        description: When it closes. A time that is not after start is on the next day.
+        type: string
+        pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+      timeZone:
+        description: An IANA time zone, such as Europe/Paris.
+        type: string
+        pattern: ^[A-Z][A-Za-z0-9_+-]{0,20}(/[A-Za-z0-9_+-]{1,20}){0,2}$
+
+approval_records:
+  description: Who approved the release, and when. It does not change after the rollout has ended.
+  type: array
+  maxItems: 16
+  x-kubernetes-list-type: atomic
+  items:
+    type: object
+    required: [name]
+    properties:
+      name: {type: string, description: The approver's name in the Airlock.}
+      key: {type: string, description: The id of the approver's key.}
+      at: {type: string, format: date-time, description: When the cluster received the approval.}

@@ -60,3 +60,21 @@ spec:
                 maxProperties: 10000
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: boolean}
+              restricted:
+                description: Digests that may not run everywhere, each with its started waves and its releases.
+                type: object
+                maxProperties: 20000
+                x-kubernetes-map-type: atomic
+                additionalProperties: {type: array, x-kubernetes-list-type: atomic, items: {type: string}}
+              waves:
+                description: Namespaces, each with its wave of each airlock.
+                type: object
+                maxProperties: 20000
+                x-kubernetes-map-type: atomic
+                additionalProperties: {type: array, x-kubernetes-list-type: atomic, items: {type: string}}
+              running:
+                description: Namespaces, each with the restricted releases whose pods controllers may replace there.
+                type: object
+                maxProperties: 20000
+                x-kubernetes-map-type: atomic
+                additionalProperties: {type: array, x-kubernetes-list-type: atomic, items: {type: string}}

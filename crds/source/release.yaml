@@ -90,6 +90,22 @@ spec:
                       minLength: 1
                       maxLength: 325
                       pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64}$
+              urgent:
+                description: The release overtakes one that is rolling out. Approvers sign this field, so a change needs new approvals.
+                type: object
+                required: [reason]
+                properties:
+                  reason:
+                    description: Why it is urgent.
+                    type: string
+                    minLength: 1
+                    maxLength: 200
+                  soak:
+                    description: No wave soaks for longer than this. 10m if unset.
+                    $from: duration
+                  ignoreWindows:
+                    description: It also rolls out outside maintenance windows.
+                    type: boolean
               paused:
                 description: While true, no further workload gets the release.
                 type: boolean
@@ -139,6 +155,21 @@ spec:
                 maxItems: 16
                 x-kubernetes-list-type: set
                 items: {type: string}
+              approvals: {$from: approval_records}
+              since: {type: string, format: date-time, description: When it entered its state.}
+              keys:
+                description: The keys that verified its images.
+                type: array
+                maxItems: 800
+                x-kubernetes-list-type: atomic
+                items:
+                  type: object
+                  required: [image, name, id, trusted]
+                  properties:
+                    image: {type: string, description: The image's name in spec.images.}
+                    name: {type: string, description: The key's name in the Airlock at that time.}
+                    id: {type: string, description: The key's id.}
+                    trusted: {type: boolean, description: Whether the Airlock still accepts this key for the image.}
               waves:
                 description: How far it has come.
                 type: array
@@ -155,16 +186,31 @@ spec:
                       type: string
                       enum: [Waiting, Empty, Updating, Soaking, Done, Broken]
                     started: {type: string, format: date-time, description: When its first workload got the release.}
+                    soakStarted: {type: string, format: date-time, description: When its soak began.}
                     soakUntil: {type: string, format: date-time, description: When it is done if nothing breaks.}
                     updated: {type: integer, format: int32, description: Workloads that are ready with the release.}
                     total: {type: integer, format: int32, description: Workloads of the wave.}
+                    workloads:
+                      description: The workloads that block the wave, were left out or failed. A release names at most 1,000.
+                      type: array
+                      maxItems: 1000
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        required: [name, state, reason]
+                        properties:
+                          name: {type: string, description: "namespace/name of a TenantWorkload, namespace/kind/name, or namespace/* for all."}
+                          state: {type: string, enum: [Blocking, LeftOut, Failed], description: What it means for the wave.}
+                          reason: {type: string, description: Why.}
+                          runs: {type: string, description: The Release whose images its template has.}
+                    unnamed: {type: integer, format: int32, description: How many more there are than the list has room for.}
                     excused:
                       description: >-
                         Workloads, as namespace/name, that are not ready for other reasons than the release. It is not judged by them.
                       type: array
                       maxItems: 1000
                       x-kubernetes-list-type: atomic
-                      items: {type: string, maxLength: 320}
+                      items: {type: string, maxLength: 330}
                     gates:
                       description: What the wave's gates were answered last.
                       type: array
@@ -185,7 +231,7 @@ spec:
                           message: {type: string, maxLength: 1024, description: What was answered where it is neither yes nor no.}
                           failures: {type: integer, format: int32, description: How many answers in a row were no.}
                           asked: {type: string, format: date-time, description: When it was asked.}
-                    heldSince: {type: string, format: date-time, description: Since when the soak has not counted because a gate did not say yes.}
+                    heldSince: {type: string, format: date-time, description: Since when the soak has not counted because of a gate or a lack of pods.}
                     held:
                       description: For how long it did not count before.
                       type: string

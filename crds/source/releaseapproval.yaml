@@ -36,8 +36,16 @@ spec:
           spec:
             description: The release, and the signed statement about it.
             type: object
-            required: [release, envelope]
+            required: [envelope]
+            x-kubernetes-validations:
+            - {rule: has(self.release) != has(self.restores), message: needs either release or restores}
             properties:
+              restores:
+                description: Instead of release, the Airlock whose channels the statement restores in a new cluster.
+                type: string
+                minLength: 1
+                maxLength: 253
+                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
               release:
                 description: The Release that it is for. The signed statement names it too.
                 type: string
@@ -60,7 +68,7 @@ spec:
                     description: The statement, in base64.
                     type: string
                     minLength: 4
-                    maxLength: 32768
+                    maxLength: 122880
                     pattern: ^[A-Za-z0-9+/_-]+={0,2}$
                   signatures:
                     description: One a key that signed.

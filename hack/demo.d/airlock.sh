@@ -1,17 +1,9 @@
 # shellcheck shell=bash disable=SC2154  # state, and the functions of the story, are those of hack/demo
-# A chapter of hack/demo: a supplier's updates arrive in stages. A folder that Python serves stands for the region's registry,
-# which has the images already; the supplier signs with openssl, in cosign's older format.
+# A chapter of hack/demo: a supplier's updates arrive in stages.
 
-registry=$state/registry
-registry_pid='' shop_pid='' prometheus_pid=''
+source "$ROOT/hack/test.d/supplier.sh"
+shop_pid='' prometheus_pid=''
 
-start_registry() {
-  mkdir -p "$registry/v2/acme/web/"{manifests,blobs}
-  python3 -u -m http.server 0 --bind 127.0.0.1 --directory "$registry" >"$state/registry.log" 2>&1 &
-  registry_pid=$!
-}
-registry_port() { sed -nE 's/.* port ([0-9]+) .*/\1/p' "$state/registry.log"; }
-has_port() { [[ $(registry_port) ]]; }
 # The region's monitoring: the real Prometheus, which reads each second what the shop tells of its errors.
 start_monitoring() {
   local shop
@@ -29,83 +21,16 @@ start_monitoring() {
 }
 monitoring() { sed -nE 's/.*"Listening on" address=([0-9.:]+).*/\1/p' "$state/prometheus.log"; }
 has_monitoring() { [[ $(monitoring) ]]; }
-put() { # manifests|blobs: standard input, under its digest, which it prints
-  local digest
-  cat >"$registry/new"
-  digest=$(sha256sum "$registry/new" | cut -d' ' -f1)
-  cp "$registry/new" "$registry/v2/acme/web/$1/sha256:$digest"
-  say "$digest"
-}
-image() { # VERSION: prints its digest
-  printf '{"schemaVersion":2,"mediaType":"application/vnd.oci.image.manifest.v1+json","annotations":{"version":"%s"}}' "$1" | put manifests
-}
-sign_image() { # DIGEST
-  local payload signature layer
-  payload=$(printf '{"critical":{"identity":{"docker-reference":"acme/web"},"image":{"docker-manifest-digest":"sha256:%s"},"type":"cosign container image signature"},"optional":null}' "$1")
-  signature=$(printf %s "$payload" | openssl dgst -sha256 -sign "$state/vendor.key" | base64 -w0)
-  layer=$(printf %s "$payload" | put blobs)
-  jq -cn --arg layer "sha256:$layer" --argjson size "${#payload}" --arg signature "$signature" \
-    '{schemaVersion: 2, layers: [{mediaType: "application/vnd.dev.cosign.simplesigning.v1+json", digest: $layer, size: $size,
-      annotations: {"dev.cosignproject.cosign/signature": $signature}}]}' >"$registry/v2/acme/web/manifests/sha256-$1.sig"
-}
-release() { # VERSION DIGEST
-  kubectl apply -f - >/dev/null <<Y
-apiVersion: rempart.dev/v1alpha1
-kind: Release
-metadata: {name: web-$1}
-spec: {airlock: vendor, channel: web, version: $1, images: [{name: web, ref: "acme/web@sha256:$2"}]}
-Y
-}
-follower() { # NAME WAVE
-  kubectl apply -f - >/dev/null <<Y
-apiVersion: rempart.dev/v1alpha1
-kind: TenantWorkload
-metadata: {name: $1, namespace: acme, labels: {wave: $2}}
-spec:
-  region: france
-  update: {airlock: vendor, channel: web, images: {app: web}}
-  template: {spec: {containers: [{name: app}]}}
-Y
-}
-state_of() { becomes "releases.rempart.dev/web-$1" .status.state "$2"; }
 runs() { # NAME DIGEST
   kubectl wait "deployment/$1" -n acme --for=create --timeout=60s &&
     becomes "deployment/$1" '.spec.template.spec.containers[0].image' "$host/acme/web@sha256:$2" -n acme
 }
-approve() { kubectl rempart release approve "web-$1" --key "$state/$2.pem"; }
-public_key() { openssl pkey -in "$1" -pubout | sed 's/^/        /'; }
 
-start_registry
-check 'the region has a registry of its own' soon has_port
-host=127.0.0.1:$(registry_port)
+check 'the region has a registry of its own' start_registry
 check 'and its own monitoring' start_monitoring
-openssl ecparam -name prime256v1 -genkey -noout -out "$state/vendor.key"
-for who in security-office operations; do kubectl rempart keygen --name "$who" --out "$state/$who.pem" >/dev/null 2>&1; done
+make_keys
 kubectl patch sovereignregion france --type=merge -p '{"spec":{"images":{"registries":["registry.example","'"$host"'"]}}}' >/dev/null
-kubectl apply -f - >/dev/null <<Y
-apiVersion: rempart.dev/v1alpha1
-kind: Airlock
-metadata: {name: vendor}
-spec:
-  region: france
-  registry: {host: "$host"}
-  signatures:
-  - name: vendor
-    repositories: ["acme/**"]
-    publicKey: |
-$(public_key "$state/vendor.key")
-  approvals:
-    quorum: 2
-    distinctOrganisations: true
-    approvers:
-    - name: security-office
-      organisation: operator
-      publicKey: |
-$(public_key "$state/security-office.pem")
-    - name: operations
-      organisation: hebergeur
-      publicKey: |
-$(public_key "$state/operations.pem")
+declare_airlock <<Y
   waves:
   - name: canary
     selector: {matchLabels: {wave: canary}}
@@ -144,14 +69,12 @@ sign_image "$bad"
 release 1.2.0 "$bad"
 for who in security-office operations; do approve 1.2.0 "$who" >/dev/null 2>&1; done
 check 'one that was signed and approved reaches the canary' runs shop-canary "$bad"
-tell 'there its pods do not become ready:'
-kubectl create quota broken -n acme --hard=pods=0 >/dev/null # no pod of it starts
-kubectl delete pods -n acme -l rempart.dev/workload=shop-canary --wait=false >/dev/null
+wave_is 1.2.0 canary Soaking >/dev/null
+check 'there its pod crashes' crash acme 1.2.0
 check 'it goes back by itself' state_of 1.2.0 WentBack
 tell "$(kubectl get releases.rempart.dev web-1.2.0 -o 'jsonpath={.status.message}')"
 check 'the canary runs the release before' runs shop-canary "$first"
 check 'and production never had another' runs shop "$first"
-kubectl delete quota broken -n acme >/dev/null
 kubectl wait -n acme tenantworkload/shop-canary --for=condition=Ready --timeout=60s >/dev/null
 wrong=$(image 1.3.0)
 sign_image "$wrong"
@@ -165,5 +88,35 @@ tell "$(kubectl get releases.rempart.dev web-1.3.0 -o 'jsonpath={.status.message
 check 'the canary runs the release before, again' runs shop-canary "$first"
 was_told() { grep -q 'web-1.3.0 failed in region france' "$state/shop/told"; }
 check 'and who is on call was told' soon was_told
+say 0 >"$state/shop/errors"
+
+tell '' 'A plain Helm chart follows the same channel. Waves now select namespaces, which tenants cannot label:'
+kubectl delete tenantworkloads -n acme shop shop-canary >/dev/null
+require_release() { kubectl patch sovereignregion france --type=merge -p '{"spec":{"images":{"requireRelease":'"$1"'}}}' >/dev/null; }
+require_release true
+declare_airlock <<Y
+  waves:
+  - {name: canary, namespaceSelector: {matchLabels: {wave: canary}}, soak: 8s}
+  - {name: production, namespaceSelector: {}}
+Y
+make_chart
+first_install() { kubectl create configmap rempart-images -n "$1" && is_due "$1" 1.0.0 && install_chart helm "$1" --wait; }
+for wave in canary production; do
+  tenant "shop-$wave" "$wave"
+  check "Helm installs it in shop-$wave, with the image that is due there" first_install "shop-$wave"
+done
+check 'the airlock says that the API server enforces its waves' kubectl wait airlock/vendor --for=condition=WavesEnforced --timeout=60s
+ship 1.4.0
+check 'a new release reaches the chart in shop-canary' has_image shop-canary 1.4.0
+check 'a tenant in production who sets its digest early is denied' \
+  refused RP-304 kubectl set image deployment/shop "*=$(ref 1.4.0)" -n shop-production --as=tenant
+tell "RP-304${refusal#*RP-304}"
+check 'a helm upgrade in between works' install_chart helm shop-canary --set replicaCount=2
+check 'after the soak, production gets the release' has_image shop-production 1.4.0
+check 'it has rolled out' state_of 1.4.0 RolledOut
+check 'the digest that was rolled back is denied everywhere' \
+  refused RP-304 kubectl create deployment old --image="$(ref 1.3.0)" -n shop-canary --as=tenant
+for wave in canary production; do helm uninstall shop -n "shop-$wave" >/dev/null; done
+require_release false
 kubectl rempart release list | sed 's/^/   /'
 kill "$registry_pid" "$shop_pid" "$prometheus_pid" 2>/dev/null || true

@@ -32,6 +32,10 @@ in_image openssl verify /tmp/root.pem || die "OpenSSL in the image does not trus
   die "the image's CAs are not those of the package ca-certificates"
 [[ -z $(find "$root/etc/ssl" "$root/usr/lib/ssl" ! -perm -o=r) ]] || die "the image's user cannot read the CA certificates"
 
+for zone in Europe/Paris UTC; do
+  cmp "$root/usr/share/zoneinfo/$zone" "/usr/share/zoneinfo/$zone" || die "the image lacks the time zone $zone"
+done
+
 SOURCE_DATE_EPOCH=0 /usr/bin/python3 -B "$ROOT/hack/package.d/image.py" --root "$root" --dockerfile "$ROOT/Dockerfile" \
   --version 0 --commit 0 --name test:0 --out "$state/image"
 jq -e 'any(.packages[]; .name == "ca-certificates")' "$state/image.spdx.json" || die 'the SBOM does not list ca-certificates'

@@ -6,270 +6,267 @@
 #include <utility>
 #include <vector>
 
+#include "operator/airlock/admission.h"
 #include "operator/airlock/gate_answer.h"
-#include "operator/airlock/version.h"
+#include "operator/airlock/membership.h"
 #include "operator/api/conditions.h"
-#include "src/base/log.h"
-#include "src/kube/apply.h"
 #include "src/kube/status.h"
 
 namespace rempart::airlock {
 namespace {
 
-// A registry that took longer than this to fail is left alone for a while.
-constexpr Duration kPatience = std::chrono::seconds(5), kRest = std::chrono::minutes(1);
+// From a Release's status to the admission policies' parameters. A write that still comes too early is retried.
+constexpr Duration kAdmissionDelay = std::chrono::milliseconds(200);
+constexpr int kMaxDeletionsAtOnce = 20;
 
-std::vector<WaveRule> RulesOf(const api::Airlock& airlock) {
-  std::vector<WaveRule> rules;
-  rules.reserve(airlock.waves.size());
-  for (const api::Wave& wave : airlock.waves) {
-    WaveRule& rule = rules.emplace_back(wave.name, wave.soak, wave.max_unavailable, wave.fail_after);
-    for (const api::Gate& gate : wave.gates)
-      rule.gates.push_back({gate.name, WantedOf(gate), gate.every, gate.failures});
-  }
-  return rules;
+bool AdmitsMore(const api::Release& stored, const Progress& planned) {
+  if (planned.state == State::kRolledOut) return !IsProven(stored);
+  return std::ranges::any_of(planned.waves, [&](const WaveProgress& wave) {
+    return wave.state != WaveState::kWaiting && std::ranges::count(stored.started_waves, wave.name) == 0;
+  });
 }
 
-api::Language LanguageOf(const cache::Caches& caches, const std::string& region) {
-  const auto found = caches.regions.Get({"", region});
-  return found ? found->rules.language : api::Language::kEnglish;
+std::vector<api::Condition> AirlockConditions(const api::Airlock& airlock, const cache::Caches& caches,
+                                              api::Language language) {
+  using api::Say;
+  api::Condition ready{
+      "Ready", "True", "InForce",
+      Say(language, "its rules hold for new releases", "ses règles valent pour les nouvelles versions")};
+  if (!airlock.Usable()) {
+    ready = {"Ready", "False", "Invalid",
+             airlock.invalid + Say(language, "; nothing new is let in", " ; rien de nouveau n'est admis")};
+  } else if (const std::string zone = FindUnknownTimeZone(airlock); !zone.empty()) {
+    ready = {"Ready", "False", "Invalid",
+             "windows[].timeZone: " + zone + " is unknown, so its window never opens: give a name like Europe/Paris"};
+  } else if (!caches.regions.Get({"", airlock.region})) {
+    ready = {"Ready", "False", "NoSuchRegion",
+             Say(language, "there is no SovereignRegion {} yet", "il n'y a pas encore de SovereignRegion {}",
+                 airlock.region)};
+  }
+  const bool stalled = ready.reason == "Invalid";
+  return {ready,
+          {"Stalled", stalled ? "True" : "False", ready.reason, stalled ? ready.message : ""},
+          airlock.Usable() ? CheckEnforcement(airlock, caches, language)
+                           : api::Condition{"WavesEnforced", "Unknown", ready.reason, ready.message}};
 }
 
 }  // namespace
 
-AirlockReconciler::AirlockReconciler(Stores& stores, cache::Caches& caches, kube::Api& api, kube::EventRecorder& events,
-                                     Clock& clock, const Verifications& verifications, Outside& outside,
-                                     workload::ReleaseBook& book, Wake wake_workload)
-    : stores_(stores),
-      caches_(caches),
-      api_(api),
-      events_(events),
-      clock_(clock),
+std::vector<WaveRule> MakeWaveRules(const api::Airlock& airlock, WallTime now) {
+  std::vector<WaveRule> rules;
+  rules.reserve(airlock.waves.size());
+  for (const api::Wave& wave : airlock.waves) {
+    rules.push_back({wave.name,
+                     wave.soak,
+                     wave.max_unavailable,
+                     wave.fail_after,
+                     {},
+                     wave.max_failures,
+                     wave.allow_no_pods,
+                     EvaluateWindows(wave.windows, now)});
+    for (const api::Gate& gate : wave.gates)
+      rules.back().gates.push_back({gate.name, WantedOf(gate), gate.every, gate.failures});
+  }
+  return rules;
+}
+
+AirlockReconciler::AirlockReconciler(const cache::Services& services, Memory& memory,
+                                     const Verifications& verifications, Outside& outside, Listeners listeners)
+    : services_(services),
+      memory_(memory),
       verifications_(verifications),
       outside_(outside),
-      book_(book),
-      wake_workload_(std::move(wake_workload)),
-      followers_(caches, book) {}
+      listeners_(std::move(listeners)),
+      writer_(services, memory.stores, outside) {}
 
 Result<kube::Outcome> AirlockReconciler::Reconcile(kube::ReconcileContext& context) {
-  const auto airlock = stores_.airlocks.Get(context.key());
-  const WallTime now = clock_.Now();
-  if (airlock)
-    if (auto written = WriteOwn(*airlock, now, context); !written) return Fail(std::move(written).error());
-  // Without it, or where it cannot be used, nothing is let in, and what runs stays.
-  if (!airlock || !airlock->Usable()) {
-    if (auto told = TellOfNoAirlock(airlock.get(), now, context); !told) return Fail(std::move(told).error());
-    if (auto let_go = LetGo(context); !let_go) return Fail(std::move(let_go).error());
+  const Stores& stores = memory_.stores;
+  const auto airlock = stores.airlocks.Get(context.key());
+  const WallTime now = services_.clock.Now();
+  if (!airlock) {
+    {
+      const std::scoped_lock lock(mutex_);
+      tracked_.erase(context.key().name);
+    }
+    if (auto done = writer_.UpdateOrphans(nullptr, now, context); !done) return Fail(std::move(done).error());
     return kube::Outcome::AwaitChange();
   }
-  const auto cluster = caches_.namespaces.Get({"", "kube-system"});
+  const auto cluster = services_.caches.namespaces.Get({"", "kube-system"});
   if (!cluster)
     return Fail(Error::Transient("the namespace kube-system, by which clusters are told apart, is not there"));
-
-  const api::Language language = LanguageOf(caches_, airlock->region);
-  const auto used = followers_.InUse();
-  auto followers = followers_.Of(*airlock, now);
-  std::map<std::string, std::vector<ReleaseFacts>> channels;
-  for (const auto& [channel, workloads] : followers) channels.try_emplace(channel);
-  std::optional<Duration> look_again;
-  const auto look_at = [&](Duration wait) { look_again = std::min(look_again.value_or(wait), wait); };
-  for (const api::ReleasePtr& release : stores_.ReleasesOf(airlock->meta.key.name)) {
-    const auto approvals = stores_.ApprovalsOf(release->meta.key.name);
-    ReleaseFacts facts{release,
-                       verifications_.Get(*release, *airlock),
-                       JudgeApprovals(*release, *airlock, cluster->meta.uid, approvals, now, language),
-                       {},
-                       false,
-                       "",
-                       airlock->region,
-                       language};
-    if (facts.approval.holds_until) look_at(*facts.approval.holds_until - now);
-    channels[release->channel].push_back(std::move(facts));
+  Pass pass{*airlock, Track(*airlock), LanguageOf(services_.caches, airlock->region), {}, Deadlines(now), context};
+  if (airlock->Usable()) {
+    Catalog& catalog = pass.tracked.catalog;
+    catalog.Refresh(
+        {airlock, cluster->meta.uid, pass.language, stores.releases.seen(), stores.approvals.seen(), verified_}, stores,
+        verifications_, now);
+    pass.deadlines.Add(catalog.expires());
+    pass.rules = MakeWaveRules(*airlock, now);
+    auto followers = pass.tracked.followers.Of(*airlock, now);
+    for (const auto& [channel, records] : catalog.channels())
+      ReconcileChannel(channel, records, followers[channel], pass);
+    for (const auto& [channel, workloads] : followers)
+      if (!catalog.channels().contains(channel)) ReconcileChannel(channel, {}, workloads, pass);
+  } else {
+    pass.Note(writer_.UpdateOrphans(airlock.get(), now, context));  // nothing is admitted, and what runs stays
   }
-
-  Status done;  // the first error: one release that cannot be written holds up no other
-  for (auto& [channel, releases] : channels) {
-    std::vector<Candidate> candidates;
-    for (const ReleaseFacts& facts : releases) {
-      const api::Release& release = *facts.release;
-      // A workload gets it once the region lets its images in, which the status has said by then.
-      const bool let_in = facts.Admitted() && !release.released_into.empty() && !release.meta.deleting;
-      Progress before = ReadProgress(release);
-      // One that is deleted on its way is given up: it would wait for its workloads, and newer ones for it.
-      const bool aborted = release.aborted || (release.meta.deleting && before.state != State::kRolledOut);
-      candidates.push_back({release.meta.key.name, release.version, let_in, release.paused, aborted, release.attempt,
-                            std::move(before), outside_.AnswersOf(release.meta.key.name)});
-    }
-    const std::vector<Follower>& workloads = followers[channel];
-    const ChannelPlan plan = PlanChannel(RulesOf(*airlock), candidates, workloads, now, language);
-    if (plan.look_again) look_at(*plan.look_again);
-    for (const Question& question : plan.ask) outside_.Ask(*airlock, question, language);
-    auto in_use = used;
-    in_use.try_emplace(plan.back_to);
-    for (const auto& [key, release] : plan.give) in_use.try_emplace(release, key);
-    std::string newest;  // version that rolled out
-    for (const Candidate& one : candidates)
-      if (plan.releases.at(one.name).state == State::kRolledOut &&
-          (newest.empty() || CompareVersions(one.version, newest) > 0))
-        newest = one.version;
-    std::set<std::string, std::less<>> unwritten;
-    for (ReleaseFacts& facts : releases) {
-      const std::string& name = facts.release->meta.key.name;
-      facts.progress = plan.releases.at(name);
-      if (const auto it = in_use.find(name); it != in_use.end()) facts.used_by = it->second.ToString();
-      facts.in_use = in_use.contains(name);
-      facts.outdated = !newest.empty() && CompareVersions(facts.release->version, newest) < 0;
-      auto written = Tell(*airlock, facts, now, context);
-      if (written && *written) look_at(**written);
-      if (written) continue;
-      unwritten.insert(name);
-      if (done) done = Fail(std::move(written).error());
-    }
-    // What was decided is written down before it is done: else the next process would give out a release once more that
-    // had broken.
-    for (const Follower& workload : workloads) {
-      const std::string& release = plan.give.at(workload.key);
-      if (unwritten.contains(release) || unwritten.contains(workload.runs)) continue;
-      if (book_.Set(workload.key, release)) wake_workload_(workload.key);
-    }
-  }
-  if (!done) return Fail(std::move(done).error());
-  if (look_again) return kube::Outcome::Requeue(std::max<Duration>(*look_again, std::chrono::milliseconds(100)));
+  pass.Note(WriteOwn(pass));
+  if (!pass.done) return Fail(std::move(pass.done).error());
+  if (const auto next = pass.deadlines.next())
+    return kube::Outcome::Requeue(std::max<Duration>(*next, std::chrono::milliseconds(100)));
   return kube::Outcome::AwaitChange();
 }
 
-Result<std::optional<Duration>> AirlockReconciler::Tell(const api::Airlock& airlock, ReleaseFacts& facts, WallTime now,
-                                                        kube::ReconcileContext& context) {
-  const api::Release& release = *facts.release;
-  const std::string& name = release.meta.key.name;
-  NoticePlan plan = PlanNotices(
-      ReadNotices(release), HappenedTo(facts, ReadProgress(release)), airlock.recipients,
-      [&](const Notice& notice) { return outside_.StateOf(name, notice); }, now);
-  facts.notices = std::move(plan.notices);
-  if (auto written = Write(facts, PlanReleaseStatus(facts, now), context); !written)
-    return Fail(std::move(written).error());
-  for (const std::size_t i : plan.send) {
-    const Notice& notice = facts.notices[i];
-    const bool approval = notice.event == api::ToString(api::Happening::kApprovalNeeded);
-    const std::string& why = approval ? facts.approval.message : facts.progress.message;
-    outside_.Send(airlock, name, notice, NoticeDocument(notice, {release, facts.region, why}, facts.language));
+AirlockReconciler::Tracked& AirlockReconciler::Track(const api::Airlock& airlock) {
+  const std::scoped_lock lock(mutex_);
+  auto& tracked = tracked_[airlock.meta.key.name];
+  if (!tracked || tracked->uid != airlock.meta.uid)
+    tracked = std::make_unique<Tracked>(airlock.meta.uid, Followers(services_.caches, memory_));
+  return *tracked;
+}
+
+void AirlockReconciler::ReconcileChannel(const std::string& channel, const ChannelRecords& records,
+                                         const std::vector<Follower>& followers, Pass& pass) {
+  const ChannelRecords live = SelectLive(records, followers);
+  std::vector<Candidate> candidates;
+  candidates.reserve(live.size());
+  for (const ReleaseRecord* record : live) candidates.push_back(MakeCandidate(*record, pass));
+  const WallTime now = pass.deadlines.now();
+  const ChannelPlan plan = PlanChannel(pass.rules, candidates, followers, now, pass.language);
+  pass.deadlines.Add(plan.look_again);
+  for (Question question : plan.ask) {
+    question.channel = channel;
+    outside_.Ask(pass.airlock, question, pass.language);
   }
-  return plan.look_again;
-}
 
-Status AirlockReconciler::Write(const ReleaseFacts& facts, ReleaseStatusPlan plan, kube::ReconcileContext& context) {
-  const api::Release& release = *facts.release;
-  std::uint64_t version = release.meta.resource_version;
-  if (!plan.patch.is_null()) {
-    const bool released = !release.released_into.empty();
-    auto written =
-        kube::PatchStatus(api_, api::kReleases, release.meta.key, version, std::move(plan.patch), context.stop());
-    if (!written && written.error().kind == ErrorKind::kNotFound) return {};  // gone meanwhile
-    if (!written) return Fail(std::move(written).error());
-    context.Wrote(stores_.releases, *written);
-    version = *written;
-    if (!released && facts.Admitted()) log::Info("a release was let in", {{"release", release.meta.key.name}});
+  std::set<std::string> unwritten;
+  bool outdated = false;
+  auto& assign_after = pass.tracked.assign_after;
+  for (ReleaseRecord* record : live) {
+    const Progress& progress = plan.releases.at(record->name());
+    if (!WriteRelease(*record, plan, outdated, pass)) {
+      unwritten.insert(record->name());
+    } else if (AdmitsMore(*record->release, progress)) {
+      assign_after[channel] = services_.clock.Now() + kAdmissionDelay;
+    }
+    outdated = outdated || progress.state == State::kRolledOut;
   }
-  for (auto& event : plan.events) events_.Record(std::move(event));
-  return plan.finalizer ? SetFinalizer(release, version, *plan.finalizer, context) : Status();
-}
-
-Status AirlockReconciler::TellOfNoAirlock(const api::Airlock* airlock, WallTime now, kube::ReconcileContext& context) {
-  const api::Language language = LanguageOf(caches_, airlock != nullptr ? airlock->region : "");
-  const std::string& name = context.key().name;
-  const std::string why = airlock == nullptr
-                              ? api::Say(language, "there is no Airlock {}", "il n'y a pas de sas (Airlock) {}", name)
-                              : api::Say(language, "Airlock {} cannot be used: {}",
-                                         "le sas (Airlock) {} est inutilisable : {}", name, airlock->invalid);
-  for (const api::ReleasePtr& release : stores_.ReleasesOf(name)) {
-    Progress progress = ReadProgress(*release);
-    if (progress.state != State::kPending || release->meta.deleting) continue;
-    progress.attempt = release->attempt;
-    progress.message = why;
-    const ReleaseFacts facts{release,
-                             {Verification::kUnknown, why, true},
-                             {.message = why},
-                             std::move(progress),
-                             false,
-                             "",
-                             "",
-                             language,
-                             ReadNotices(*release)};
-    if (auto done = Write(facts, PlanReleaseStatus(facts, now), context); !done) return done;
+  if (const auto after = assign_after.find(channel);
+      after != assign_after.end() && !pass.deadlines.Passed(after->second))
+    return;
+  assign_after.erase(channel);
+  // A decision is stored before it is carried out: else the next process would assign a release again that had failed.
+  for (const Follower& follower : followers) {
+    const std::string& release = plan.give.at(follower.key);
+    if (unwritten.contains(release) || unwritten.contains(follower.runs) || !memory_.book.Set(follower.key, release))
+      continue;
+    listeners_.assigned(follower.key);
+    pass.deadlines.Add(kAdmissionDelay);  // its deadlines begin, also if it never changes
   }
-  return {};
+  if (!unwritten.empty()) return;
+  listeners_.planned(pass.airlock, channel, followers, plan);
+  if (pass.airlock.keep_releases) DeleteExpired(records, live, pass);
 }
 
-Status AirlockReconciler::LetGo(kube::ReconcileContext& context) {
-  const auto in_use = followers_.InUse();
-  for (const api::ReleasePtr& release : stores_.ReleasesOf(context.key().name)) {
-    if (!release->meta.deleting || !release->has_finalizer || in_use.contains(release->meta.key.name)) continue;
-    if (auto done = SetFinalizer(*release, release->meta.resource_version, false, context); !done) return done;
+Candidate AirlockReconciler::MakeCandidate(const ReleaseRecord& record, const Pass& pass) const {
+  const api::Release& release = *record.release;
+  // A workload gets it once the region admits its images, which the status has said by then.
+  const bool admitted = release.Usable() && record.verification.result == Verification::kVerified &&
+                        record.approval.enough && !release.released_into.empty() && !release.meta.deleting;
+  // One that is deleted on its way is aborted: it would wait for its workloads, and newer ones for it.
+  const bool aborted =
+      release.aborted || record.stays_out || (release.meta.deleting && !IsFinal(record.progress.state));
+  Candidate candidate{record.name(), release.version, admitted,        release.paused,
+                      aborted,       release.attempt, record.progress, outside_.AnswersOf(record.name()),
+                      release.urgent};
+  if (record.restored)
+    candidate.before = {.state = State::kRolledOut,
+                        .attempt = release.attempt,
+                        .message = api::Say(pass.language, "restored: approvers signed that it had rolled out",
+                                            "restaurée : les approbateurs ont signé qu'elle était déployée")};
+  return candidate;
+}
+
+bool AirlockReconciler::WriteRelease(ReleaseRecord& record, const ChannelPlan& plan, bool outdated, Pass& pass) {
+  const api::Release& release = *record.release;
+  const Progress& progress = plan.releases.at(record.name());
+  if (record.settled && progress == record.progress && !release.meta.deleting) return true;
+  ReleaseFacts facts{.release = record.release,
+                     .verification = record.verification,
+                     .approval = record.approval,
+                     .progress = progress,
+                     .region = pass.airlock.region,
+                     .language = pass.language,
+                     .outdated = outdated,
+                     .airlock = &pass.airlock};
+  if (record.stays_out)
+    facts.progress.message =
+        api::Say(pass.language, "this version was aborted or rolled back earlier, and stays out until `release resume`",
+                 "cette version a déjà été retirée, et le reste jusqu'à `release resume`");
+  if (release.meta.deleting) {
+    facts.used_by = FindDependent(release, services_.caches, memory_.stores);
+    for (const auto& [key, given] : plan.give)
+      if (facts.used_by.empty() && given == record.name()) facts.used_by = key.ToString();
+    // Its end is in the history first.
+    const bool unrecorded =
+        progress.state != record.progress.state || pass.tracked.catalog.unwritten_history() != nullptr;
+    facts.in_use = !facts.used_by.empty() || plan.back_to == record.name() || unrecorded;
   }
-  return {};
+  auto retry = writer_.Update(pass.airlock, facts, pass.deadlines.now(), pass.context);
+  const bool was_settled = record.settled;
+  record.settled = retry && std::ranges::none_of(facts.notices, [](const Notice& notice) {
+                     return notice.state == Delivery::kWaiting || notice.state == Delivery::kSending;
+                   });
+  if (!retry) {
+    pass.Note(Fail(std::move(retry).error()));
+    return false;
+  }
+  pass.deadlines.Add(*retry);
+  if (record.settled && !was_settled && outdated && pass.airlock.keep_releases)
+    pass.deadlines.Add(kAdmissionDelay);  // it may have expired
+  return true;
 }
 
-Status AirlockReconciler::SetFinalizer(const api::Release& release, std::uint64_t version, bool wanted,
-                                       kube::ReconcileContext& context) {
-  Json finalizers = release.others_finalizers;
-  if (wanted) finalizers.push_back(api::kRegionFinalizer);
-  const Json body = {
-      {"metadata", {{"resourceVersion", std::to_string(version)}, {"finalizers", std::move(finalizers)}}}};
-  auto reply =
-      api_.Patch(api::kReleases, release.meta.key, kube::PatchType::kMerge, body.dump(), false, context.stop());
-  if (!reply && reply.error().kind == ErrorKind::kNotFound) return {};
-  if (!reply) return Fail(std::move(reply).error());
-  if (const auto now_at = kube::ResourceVersionOf(reply->body); now_at && !release.meta.deleting)
-    context.Wrote(stores_.releases, *now_at);
-  return {};
+void AirlockReconciler::DeleteExpired(const ChannelRecords& records, const ChannelRecords& live, Pass& pass) {
+  int left = kMaxDeletionsAtOnce;  // each brings about another reconcile
+  for (const ReleaseRecord* record : SelectExpired(records, live, *pass.airlock.keep_releases)) {
+    if (!pass.tracked.catalog.IsInHistory(*record) ||
+        !FindUser(*record->release, services_.caches, memory_.stores).empty())
+      continue;
+    pass.Note(writer_.Delete(*record, pass.context));
+    if (--left == 0 || !pass.done) return;
+  }
 }
 
-Status AirlockReconciler::WriteOwn(const api::Airlock& airlock, WallTime now, kube::ReconcileContext& context) {
-  const auto region = caches_.regions.Get({"", airlock.region});
-  const api::Language language = LanguageOf(caches_, airlock.region);
-  api::Condition ready{
-      "Ready", "True", "InForce",
-      api::Say(language, "its rules hold for new releases", "ses règles valent pour les nouvelles versions")};
-  if (!airlock.Usable())
-    ready = {"Ready", "False", "Invalid",
-             airlock.invalid + api::Say(language, "; nothing new is let in", " ; rien de nouveau n'est admis")};
-  if (airlock.Usable() && !region)
-    ready = {"Ready", "False", "NoSuchRegion",
-             api::Say(language, "there is no SovereignRegion {} yet", "il n'y a pas encore de SovereignRegion {}",
-                      airlock.region)};
+Status AirlockReconciler::WriteOwn(Pass& pass) {
+  const api::Airlock& airlock = pass.airlock;
+  Tracked& tracked = pass.tracked;
+  const auto conditions = AirlockConditions(airlock, services_.caches, pass.language);
+  std::string text;
+  for (const api::Condition& one : conditions) text += one.reason + one.message;
+  const History* history = airlock.Usable() ? tracked.catalog.unwritten_history() : nullptr;
+  // The status is large after a year: it is parsed only when something has changed.
+  if (history == nullptr && tracked.status_version == airlock.meta.resource_version && tracked.conditions == text)
+    return {};
   const Json before = api::StatusBefore(airlock.status_json);
   Json status = {{"observedGeneration", airlock.meta.generation},
-                 {"conditions", api::ConditionsJson({ready}, api::ConditionsOf(before), airlock.meta.generation, now)}};
-  Json patch = kube::StatusPatch(before, std::move(status), {});
-  if (patch.is_null()) return {};
-  auto written = kube::PatchStatus(api_, api::kAirlocks, airlock.meta.key, airlock.meta.resource_version,
-                                   std::move(patch), context.stop());
-  if (!written && written.error().kind == ErrorKind::kNotFound) return {};
-  if (!written) return Fail(std::move(written).error());
-  context.Wrote(stores_.airlocks, *written);
-  return {};
-}
-
-Result<kube::Outcome> ReleaseVerifier::Reconcile(kube::ReconcileContext& context) {
-  const auto release = stores_.releases.Get(context.key());
-  if (!release) {
-    verifications_.Forget(context.key().name);
-    return kube::Outcome::AwaitChange();
+                 {"conditions", api::ConditionsJson(conditions, api::ConditionsOf(before), airlock.meta.generation,
+                                                    pass.deadlines.now())}};
+  if (history != nullptr) status["history"] = HistoryJson(*history);
+  if (Json patch = kube::StatusPatch(before, std::move(status), {}); !patch.is_null()) {
+    auto written = kube::PatchStatus(services_.api, api::kAirlocks, airlock.meta.key, airlock.meta.resource_version,
+                                     std::move(patch), pass.context.stop());
+    if (!written && written.error().kind == ErrorKind::kNotFound) return {};
+    if (!written) return Fail(std::move(written).error());
+    pass.context.Wrote(memory_.stores.airlocks, *written);
   }
-  const auto airlock = stores_.airlocks.Get({"", release->airlock});
-  if (!release->Usable() || !airlock || !airlock->Usable() || HasEnded(*release)) return kube::Outcome::AwaitChange();
-  // A registry that hangs holds one worker, not all that place and evict; and the other registries now and then.
-  const std::unique_lock asking(asking_, std::try_to_lock);
-  if (!asking) return kube::Outcome::Requeue(std::chrono::seconds(1));
-  const MonoTime began = clock_.Mono();
-  MonoTime& not_until = not_until_[release->airlock];
-  if (not_until > began) return kube::Outcome::Requeue(not_until - began);
-  const auto before = verifications_.Get(*release, *airlock);
-  const Status found = verifications_.Find(*release, *airlock, LanguageOf(caches_, airlock->region), context.stop());
-  if (!found && clock_.Mono() - began > kPatience) not_until = clock_.Mono() + kRest;
-  if (verifications_.Get(*release, *airlock).message != before.message) wake_airlock_(release->airlock);
-  if (!found) return Fail(Error(found.error()));
-  return kube::Outcome::AwaitChange();
+  if (history != nullptr) {
+    tracked.catalog.NoteHistoryWritten();
+    pass.deadlines.Add(kAdmissionDelay);  // deletions wait for it, and with an outdated CRD no event follows
+  }
+  tracked.status_version = airlock.meta.resource_version;
+  tracked.conditions = std::move(text);
+  return {};
 }
 
 }  // namespace rempart::airlock

@@ -1,79 +1,81 @@
-// Airlock -> its releases' statuses, and which release each workload runs. Observes the stores, plans each channel
-// (waves.h), writes the releases' statuses and finalizers, and wakes the workloads that get another release.
+// Airlock -> its status, its releases' statuses, and which release each workload runs. Observes the stores, plans each
+// channel (waves.h), and enqueues the workloads that get another release.
 #pragma once
 
+#include <atomic>
 #include <functional>
+#include <map>
+#include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 
+#include "operator/airlock/catalog.h"
+#include "operator/airlock/deadlines.h"
 #include "operator/airlock/followers.h"
-#include "operator/airlock/outside.h"
-#include "operator/airlock/release_status.h"
-#include "operator/airlock/stores.h"
-#include "operator/airlock/verification.h"
-#include "operator/cache/caches.h"
-#include "operator/workload/release_book.h"
-#include "src/base/clock.h"
-#include "src/kube/api.h"
-#include "src/kube/events.h"
-#include "src/kube/runner.h"
+#include "operator/airlock/release_writer.h"
+#include "operator/cache/services.h"
 
 namespace rempart::airlock {
 
-// Thread-safe: one key is never on two threads, what is shared between keys locks itself.
+// Owned by AirlockControllers. Thread-safe: one key is never on two threads.
 class AirlockReconciler {
  public:
-  using Wake = std::function<void(const kube::ObjectKey& workload)>;  // which gets another release
-  AirlockReconciler(Stores& stores, cache::Caches& caches, kube::Api& api, kube::EventRecorder& events, Clock& clock,
-                    const Verifications& verifications, Outside& outside, workload::ReleaseBook& book,
-                    Wake wake_workload);
+  struct Listeners {
+    std::function<void(const kube::ObjectKey& follower)> assigned;  // it gets another release
+    std::function<void(const api::Airlock&, const std::string& channel, const std::vector<Follower>&,
+                       const ChannelPlan&)>
+        planned;
+  };
+  AirlockReconciler(const cache::Services& services, Memory& memory, const Verifications& verifications,
+                    Outside& outside, Listeners listeners);
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
+  // Call it after a change of the Verifications, and before the airlock is enqueued.
+  void NoteVerification() { ++verified_; }
 
  private:
-  // Writes the release's status, and sends the notices that it then has. Gives when it wants to be looked at again.
-  Result<std::optional<Duration>> Tell(const api::Airlock& airlock, ReleaseFacts& facts, WallTime now,
-                                       kube::ReconcileContext& context);
-  Status Write(const ReleaseFacts& facts, ReleaseStatusPlan plan, kube::ReconcileContext& context);
-  Status SetFinalizer(const api::Release& release, std::uint64_t version, bool wanted, kube::ReconcileContext& context);
-  // Releases whose airlock is gone, or cannot be used, are let go once nothing runs them.
-  Status LetGo(kube::ReconcileContext& context);
-  // Releases that have not been let in say what is wrong with their airlock. `airlock`: null where there is none.
-  Status TellOfNoAirlock(const api::Airlock* airlock, WallTime now, kube::ReconcileContext& context);
-  Status WriteOwn(const api::Airlock& airlock, WallTime now, kube::ReconcileContext& context);
+  // What is kept of one airlock between reconciles.
+  struct Tracked {
+    std::string uid;
+    Followers followers;
+    Catalog catalog{};
+    std::map<std::string, WallTime> assign_after{};  // by channel
+    std::uint64_t status_version = 0;  // of the airlock, when its status was last found to have these conditions
+    std::string conditions{};
+  };
+  // One reconcile.
+  struct Pass {
+    const api::Airlock& airlock;
+    Tracked& tracked;
+    api::Language language;
+    std::vector<WaveRule> rules;
+    Deadlines deadlines;
+    kube::ReconcileContext& context;
+    Status done{};  // the first error: one object that cannot be written holds up no other
+    void Note(Status status) {
+      if (done) done = std::move(status);
+    }
+  };
+  Tracked& Track(const api::Airlock& airlock);
+  void ReconcileChannel(const std::string& channel, const ChannelRecords& records,
+                        const std::vector<Follower>& followers, Pass& pass);
+  Candidate MakeCandidate(const ReleaseRecord& record, const Pass& pass) const;
+  bool WriteRelease(ReleaseRecord& record, const ChannelPlan& plan, bool outdated, Pass& pass);
+  void DeleteExpired(const ChannelRecords& records, const ChannelRecords& live, Pass& pass);
+  Status WriteOwn(Pass& pass);
 
-  Stores& stores_;
-  cache::Caches& caches_;
-  kube::Api& api_;
-  kube::EventRecorder& events_;
-  Clock& clock_;
+  const cache::Services services_;
+  Memory& memory_;
   const Verifications& verifications_;
   Outside& outside_;
-  workload::ReleaseBook& book_;
-  const Wake wake_workload_;
-  Followers followers_;
+  const Listeners listeners_;
+  ReleaseWriter writer_;
+  std::atomic<std::uint64_t> verified_ = 0;
+  std::mutex mutex_;
+  // Guarded by mutex_; an entry belongs to the thread that has its key.
+  std::map<std::string, std::unique_ptr<Tracked>> tracked_;
 };
 
-// Release -> Verifications: asks the registry, which may take its time, and wakes the airlock. Thread-safe.
-class ReleaseVerifier {
- public:
-  ReleaseVerifier(Stores& stores, const cache::Caches& caches, Clock& clock, Verifications& verifications,
-                  std::function<void(const std::string&)> wake_airlock)
-      : stores_(stores),
-        caches_(caches),
-        clock_(clock),
-        verifications_(verifications),
-        wake_airlock_(std::move(wake_airlock)) {}
-  Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
-
- private:
-  Stores& stores_;
-  const cache::Caches& caches_;
-  Clock& clock_;
-  Verifications& verifications_;
-  const std::function<void(const std::string&)> wake_airlock_;
-  std::mutex asking_;                          // held while a registry is asked
-  std::map<std::string, MonoTime> not_until_;  // under asking_; by airlock, whose registry did not answer
-};
+// The airlock's waves as PlanChannel takes them.
+std::vector<WaveRule> MakeWaveRules(const api::Airlock& airlock, WallTime now);
 
 }  // namespace rempart::airlock

@@ -17,7 +17,6 @@ namespace {
 using api::Language;
 using api::Say;
 
-constexpr std::string_view kStatementType = "https://in-toto.io/Statement/v1";
 constexpr const char* kExpires = "expiresAt";
 
 Json Statement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster) {
@@ -26,18 +25,22 @@ Json Statement(const api::Release& release, const api::Airlock& airlock, std::st
     subjects.push_back({{"name", image.name + "=" + image.repository},
                         {"digest", {{"sha256", image.digest.substr(image.digest.find(':') + 1)}}}});
   }
-  return {{"_type", kStatementType},
-          {"subject", std::move(subjects)},
-          {"predicateType", kApprovalPredicate},
-          {"predicate",
-           {{"cluster", cluster},
-            {"airlock", airlock.meta.key.name},
-            {"rules", airlock.rules_digest},
-            {"release", release.meta.key.name},
-            {"uid", release.meta.uid},
-            {"channel", release.channel},
-            {"version", release.version},
-            {"attempt", release.attempt}}}};
+  Json statement = {{"_type", kStatementType},
+                    {"subject", std::move(subjects)},
+                    {"predicateType", kApprovalPredicate},
+                    {"predicate",
+                     {{"cluster", cluster},
+                      {"airlock", airlock.meta.key.name},
+                      {"rules", airlock.rules_digest},
+                      {"release", release.meta.key.name},
+                      {"uid", release.meta.uid},
+                      {"channel", release.channel},
+                      {"version", release.version},
+                      {"attempt", release.attempt}}}};
+  if (const auto& urgent = release.urgent)
+    statement["predicate"]["urgent"] = {
+        {"reason", urgent->reason}, {"soak", FormatDuration(urgent->soak)}, {"ignoreWindows", urgent->ignore_windows}};
+  return statement;
 }
 
 // What of the two differs first, by name; "" for nothing. `expires` is taken out of what was signed.
@@ -54,6 +57,7 @@ std::string Difference(Json wanted, Json found, std::optional<WallTime>& expires
       return name == "rules"
                  ? Say(language, "the airlock's rules, which have changed since", "les règles du sas, changées depuis")
                  : name;
+  if (predicate->contains("urgent") && !wanted["predicate"].contains("urgent")) return "urgent";
   for (const char* member : {"_type", "predicateType", "subject"})
     if (!found.contains(member) || found[member] != wanted[member])
       return member == std::string_view("subject") ? "images" : member;
@@ -90,32 +94,68 @@ Judged JudgeOne(const api::ReleaseApproval& approval, const Json& wanted, std::s
 
 std::string ApprovalStatement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
                               WallTime expires) {
-  Json statement = Statement(release, airlock, cluster);
+  return StatementText(Statement(release, airlock, cluster), expires);
+}
+
+std::string StatementText(Json statement, WallTime expires) {
   statement["predicate"][kExpires] = FormatTime(expires);
   return statement.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 Approval JudgeApprovals(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
                         std::span<const api::ReleaseApprovalPtr> approvals, WallTime now, Language language) {
+  std::vector<api::ReleaseApprovalPtr> its;
+  for (const api::ReleaseApprovalPtr& approval : approvals)
+    if (approval->release == release.meta.key.name) its.push_back(approval);
+  return CountSignatures(Statement(release, airlock, cluster), airlock, its, now, language);
+}
+
+Approval RecallApprovals(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
+                         std::span<const api::ReleaseApprovalPtr> approvals, std::vector<ApprovalRecord> recorded,
+                         Language language) {
+  if (recorded.empty() || recorded.front().key.empty()) {
+    Json statement = Statement(release, airlock, cluster);
+    statement["predicate"].erase("rules");
+    const auto found = CountSignatures(statement, airlock, approvals, WallTime{}, language).records;
+    if (recorded.empty()) recorded = found;
+    for (ApprovalRecord& record : recorded)
+      if (const auto it = std::ranges::find(found, record.name, &ApprovalRecord::name); it != found.end()) record = *it;
+  }
+  // No wave starts without the quorum of that time.
+  const bool ran = !release.started_waves.empty() || release.state == "RolledOut";
+  Approval result{.enough = recorded.size() >= (ran ? 1 : airlock.quorum), .records = std::move(recorded)};
+  for (const ApprovalRecord& record : result.records) result.approvers.push_back(record.name);
+  result.message = !result.records.empty()
+                       ? Say(language, "approved by {}", "approuvée par {}", fmt::join(result.approvers, ", "))
+                       : Say(language, "no approval is on record", "aucune approbation n'est enregistrée");
+  return result;
+}
+
+Approval CountSignatures(const Json& statement, const api::Airlock& airlock,
+                         std::span<const api::ReleaseApprovalPtr> approvals, WallTime now, Language language) {
   std::vector<crypto::PublicKey> keys;
   keys.reserve(airlock.approvers.size());
   for (const api::Approver& approver : airlock.approvers) keys.push_back(approver.key);
-  const Json wanted = Statement(release, airlock, cluster);
-  std::map<std::size_t, WallTime> until;  // by approver: their longest approval
+  std::map<std::size_t, WallTime> until;     // by approver: their longest approval
+  std::map<std::size_t, WallTime> received;  // and their first
   std::string problem;
   for (const api::ReleaseApprovalPtr& approval : approvals) {
-    if (approval->release != release.meta.key.name) continue;
-    Judged judged = JudgeOne(*approval, wanted, keys, now, language);
+    Judged judged = JudgeOne(*approval, statement, keys, now, language);
     if (problem.empty() && !judged.problem.empty())
       problem =
           Say(language, "; {} does not count: {}", " ; {} ne compte pas : {}", approval->meta.key.name, judged.problem);
-    for (const std::size_t signer : judged.signers) until[signer] = std::max(until[signer], judged.until);
+    for (const std::size_t signer : judged.signers) {
+      until[signer] = std::max(until[signer], judged.until);
+      WallTime& first = received.try_emplace(signer, approval->meta.created).first->second;
+      first = std::min(first, approval->meta.created);
+    }
   }
   Approval result;
   std::set<std::string> organisations;
   for (const auto& [signer, end] : until) {
     const api::Approver& approver = airlock.approvers[signer];
     result.approvers.push_back(approver.name);
+    result.records.push_back({approver.name, approver.key.id(), received.at(signer)});
     organisations.insert(approver.CountsFor());
     result.holds_until = std::min(result.holds_until.value_or(end), end);
   }

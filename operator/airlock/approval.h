@@ -2,8 +2,8 @@
 //
 // It is an in-toto Statement v1 in a DSSE envelope: its subjects are the release's images, by name and digest, its
 // predicate https://rempart.dev/release-approval/v1 names the cluster, the airlock and its rules, the release with its
-// uid, channel, version and attempt. So an approval holds for nothing else: not for another cluster, under other rules,
-// or for a release of that name that is made anew.
+// uid, channel, version, attempt and urgency. So an approval holds for nothing else: not for another cluster, under
+// other rules, or for a release of that name that is made anew.
 #pragma once
 
 #include <optional>
@@ -15,10 +15,12 @@
 #include "operator/api/airlock.h"
 #include "operator/api/language.h"
 #include "src/base/clock.h"
+#include "src/base/json.h"
 #include "src/base/result.h"
 
 namespace rempart::airlock {
 
+inline constexpr std::string_view kStatementType = "https://in-toto.io/Statement/v1";
 inline constexpr std::string_view kApprovalPayloadType = "application/vnd.in-toto+json";
 inline constexpr std::string_view kApprovalPredicate = "https://rempart.dev/release-approval/v1";
 
@@ -27,14 +29,33 @@ inline constexpr std::string_view kApprovalPredicate = "https://rempart.dev/rele
 std::string ApprovalStatement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
                               WallTime expires);
 
+// Any statement for approvers, as it is signed.
+std::string StatementText(Json statement, WallTime expires);
+
+struct ApprovalRecord {
+  std::string name, key;  // the approver's, and the key's id
+  WallTime at{};          // when the API server received the approval
+  bool operator==(const ApprovalRecord&) const = default;
+};
+
 struct Approval {
-  std::vector<std::string> approvers;   // whose approval counts, in the airlock's order
-  bool enough = false;                  // the quorum is met, of different organisations where that is asked
-  std::string message;                  // what is missing, or what is wrong with the approvals that do not count
-  std::optional<WallTime> holds_until;  // the earliest end of an approval that counts
+  std::vector<std::string> approvers;     // whose approval counts, in the airlock's order
+  bool enough = false;                    // the quorum is met, of different organisations where that is asked
+  std::string message;                    // what is missing, or what is wrong with the approvals that do not count
+  std::optional<WallTime> holds_until;    // the earliest end of an approval that counts
+  std::vector<ApprovalRecord> records{};  // of `approvers`
 };
 Approval JudgeApprovals(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
                         std::span<const api::ReleaseApprovalPtr> approvals, WallTime now,
                         api::Language language = api::Language::kEnglish);
+
+// Who has signed `statement`, with an expiry that has not passed.
+Approval CountSignatures(const Json& statement, const api::Airlock& airlock,
+                         std::span<const api::ReleaseApprovalPtr> approvals, WallTime now, api::Language language);
+// Of a release whose rollout has ended: who approved it then, whatever has expired or changed since. What `recorded`
+// lacks, because an earlier operator wrote it, is taken from the approvals.
+Approval RecallApprovals(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
+                         std::span<const api::ReleaseApprovalPtr> approvals, std::vector<ApprovalRecord> recorded,
+                         api::Language language);
 
 }  // namespace rempart::airlock

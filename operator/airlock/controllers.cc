@@ -1,11 +1,14 @@
 #include "operator/airlock/controllers.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 
+#include "operator/airlock/release_metrics.h"
 #include "operator/api/names.h"
 #include "operator/cache/changes.h"
 
@@ -16,6 +19,7 @@ using cache::Changed;
 
 // Pods and children change in bursts while a workload is updated.
 constexpr auto kSettles = std::chrono::milliseconds(500);
+constexpr auto kUsersSettle = std::chrono::seconds(2);
 
 void WakeAirlocks(const cache::Services& services, Memory& memory, const kube::Waker& airlock) {
   memory.stores.airlocks.AddListener(
@@ -24,37 +28,81 @@ void WakeAirlocks(const cache::Services& services, Memory& memory, const kube::W
     airlock.Now({"", Changed(before, after).airlock});
   });
   memory.stores.approvals.AddListener([airlock, &memory](const auto& before, const auto& after) {
-    if (const auto release = memory.stores.releases.Get({"", Changed(before, after).release}))
-      airlock.Now({"", release->airlock});
+    const api::ReleaseApproval& approval = Changed(before, after);
+    if (!approval.restores.empty()) airlock.Now({"", approval.restores});
+    if (const auto release = memory.stores.releases.Get({"", approval.release})) airlock.Now({"", release->airlock});
   });
   cache::Caches& caches = services.caches;
-  const auto follower = [airlock](const api::TenantWorkload& workload) {
-    if (workload.update) airlock.After(kSettles, {"", workload.update->airlock});
+  // Airlocks are few, and which one a plain workload follows depends on all of them.
+  const auto all = [airlock, &memory] {
+    for (const auto& one : memory.stores.airlocks.List()) airlock.After(kSettles, one->meta.key);
   };
-  caches.workloads.AddListener([follower](const auto& before, const auto& after) {
-    if (before && after && before->meta.generation == after->meta.generation && before->labels == after->labels) return;
-    if (before) follower(*before);
-    if (after) follower(*after);
+  const auto follower = [airlock](const cache::WorkloadPtr& workload) {
+    if (workload && workload->update) airlock.After(kSettles, {"", workload->update->airlock});
+  };
+  caches.workloads.AddListener([follower, &memory](const auto& before, const auto& after) {
+    const bool same = before && after && before->meta.uid == after->meta.uid;
+    if (same && before->meta.generation == after->meta.generation && before->labels == after->labels) return;
+    if (before && !same) memory.book.Forget(before->meta.key);
+    follower(before);
+    follower(after);
   });
   for (auto& children : caches.children) {
-    children->AddListener([&caches, &memory, airlock, follower](const auto& before, const auto& after) {
-      if (const auto workload = caches.workloads.Get(Changed(before, after).meta.key)) follower(*workload);
-      // Nothing may run its last release any more, which can then be deleted.
-      if (!before || before->release.empty() || (after && after->release == before->release)) return;
-      if (const auto release = memory.stores.releases.Get({"", before->release}))
-        airlock.After(kSettles, {"", release->airlock});
+    children->AddListener([&caches, all, follower](const auto& before, const auto& after) {
+      follower(caches.workloads.Get(Changed(before, after).meta.key));
+      if ((before && before->subscription) || (after && after->subscription)) all();
     });
   }
-  caches.regions.AddListener([airlock, &memory](const auto& before, const auto& after) {
-    if (before && after && before->rules.language == after->rules.language) return;
-    for (const auto& one : memory.stores.airlocks.List())
-      if (one->region == Changed(before, after).meta.key.name) airlock.Now(one->meta.key);
-  });
-  caches.pods.AddListener([&caches, follower](const auto& before, const auto& after) {
+  caches.pods.AddListener([&caches, all, follower](const auto& before, const auto& after) {
     const api::Pod& pod = Changed(before, after);
-    if (pod.workload.empty()) return;
-    if (const auto workload = caches.workloads.Get({pod.meta.key.ns, pod.workload})) follower(*workload);
+    if (!pod.workload.empty()) follower(caches.workloads.Get({pod.meta.key.ns, pod.workload}));
+    if (!pod.owner.empty() && FindPlain(caches, {pod.meta.key.ns, pod.owner})) all();
   });
+  memory.stores.config_maps.AddListener([all](const auto& before, const auto& after) {
+    if (!before || !after) all();
+  });
+  cache::OnNamespaceLabels(caches, [all](const auto&, const auto&) { all(); });
+  // For the condition WavesEnforced.
+  caches.regions.AddListener([all](const auto&, const auto&) { all(); });
+  for (const api::GateKind kind : {api::GateKind::kParameters, api::GateKind::kBinding})
+    caches.Gate(kind).AddListener([all](const auto& before, const auto& after) {
+      if (!before || !after || before->has_waves != after->has_waves) all();
+    });
+}
+
+// When the last user of a digest goes, its Release can be deleted, and controllers lose their exception from RP-304.
+void WatchUsers(cache::Caches& caches, const Stores& stores, const kube::Waker& airlock, const kube::Waker& users) {
+  const auto dropped = [&stores, airlock, users](const std::vector<std::string>& digests) {
+    for (const std::string& digest : digests) {
+      const auto releases = stores.ReleasedWith(digest);
+      const bool proven = AnyProven(releases);
+      for (const api::ReleasePtr& release : releases) {
+        if (release == releases.front() || release->meta.deleting) airlock.After(kSettles, {"", release->airlock});
+        if (!proven) users.After(kUsersSettle, {"", release->released_into});
+      }
+    }
+  };
+  caches.pods.AddListener([dropped](const auto& before, const auto& after) {
+    if (before && (!after || after->ended() || before->image_digests != after->image_digests))
+      dropped(before->image_digests);
+  });
+  for (auto& children : caches.children) {
+    children->AddListener([dropped](const auto& before, const auto& after) {
+      if (before && (!after || after->kind == api::ChildKind::kJob || before->image_digests != after->image_digests))
+        dropped(before->image_digests);
+    });
+  }
+}
+
+void WakePlainFollowers(cache::Caches& caches, Memory& memory, const kube::Waker& follower) {
+  for (auto& children : caches.children) {
+    children->AddListener([follower, &memory](const auto& before, const auto& after) {
+      const bool was = before && before->subscription, is = after && after->subscription;
+      if (was && (!is || before->meta.uid != after->meta.uid)) memory.book.Forget(PlainKey(*before));
+      // After the airlock: the owner may have written the images of a release that has reached the wave.
+      if (was || is) follower.After(2 * kSettles, PlainKey(Changed(before, after)));
+    });
+  }
 }
 
 // What is signed is asked anew where the release is new or has another attempt, or its airlock has other keys.
@@ -78,35 +126,60 @@ void WakeWorkloads(const cache::Caches& caches, Memory& memory, const kube::Wake
   });
 }
 
-// The gate lets in what was released.
+// What the admission policies look up follows the releases' states and the airlocks' waves.
 void TellGates(const cache::Services& services, Memory& memory) {
   memory.stores.releases.AddListener([&news = services.news](const auto& before, const auto& after) {
-    const std::string was = before ? before->released_into : "", is = after ? after->released_into : "";
-    if (was == is) return;
-    for (const std::string& region : {was, is})
-      if (!region.empty()) news.releases.Tell(region);
+    const auto terms = [](const api::Release& r) {
+      return std::tie(r.meta.uid, r.released_into, r.state, r.started_waves, r.aborted, r.attempt);
+    };
+    if (before && after && terms(*before) == terms(*after)) return;
+    for (const auto& one : {before, after})
+      if (one && !one->released_into.empty()) news.releases.Tell(one->released_into);
+  });
+  memory.stores.airlocks.AddListener([&news = services.news](const auto& before, const auto& after) {
+    if (before && after && before->meta.uid == after->meta.uid && before->meta.generation == after->meta.generation)
+      return;
+    for (const auto& one : {before, after})
+      if (one && !one->region.empty()) news.releases.Tell(one->region);
   });
 }
 
 }  // namespace
 
+Result<kube::Outcome> AirlockControllers::UsersChanged::Reconcile(kube::ReconcileContext& context) const {
+  news.releases.Tell(context.key().name);
+  return kube::Outcome::AwaitChange();
+}
+
 AirlockControllers::AirlockControllers(const cache::Services& services, Memory& memory, const kube::Waker& workload,
                                        Verifications::OpenRegistry open_registry, Outside::Means means)
-    : verifications_(std::move(open_registry)),
+    : admission_(services.caches, memory.stores),
+      users_{services.news},
+      images_(services, memory,
+              [this](const std::string& airlock) {
+                wake_airlock_->Now({"", airlock});
+              }),
+      due_images_(services, memory.stores),
+      verifications_(std::move(open_registry)),
       verifier_(memory.stores, services.caches, services.clock, verifications_,
-                // The airlock looks at its releases again when one of them was looked into.
                 [this](const std::string& airlock) {
+                  airlocks_.NoteVerification();
                   wake_airlock_->Now({"", airlock});
                 }),
       outside_(std::move(means), services.clock,
                [this](const std::string& airlock) {
                  wake_airlock_->Now({"", airlock});
                }),
-      airlocks_(memory.stores, services.caches, services.api, services.events, services.clock, verifications_, outside_,
-                memory.book, [workload](const kube::ObjectKey& key) { workload.Now(key); }) {
+      airlocks_(services, memory, verifications_, outside_,
+                {[this, workload](const kube::ObjectKey& key) { (IsPlain(key) ? *wake_follower_ : workload).Now(key); },
+                 [this](const auto&... plan) {
+                   for (const std::string& ns : due_images_.Update(plan...)) wake_due_images_->Now({"", ns});
+                 }}) {
   services.watches.Add(api::kAirlocks, memory.stores.airlocks, {.optional = true});
   services.watches.Add(api::kReleases, memory.stores.releases, {.optional = true});
   services.watches.Add(api::kReleaseApprovals, memory.stores.approvals, {.optional = true});
+  services.watches.Add(api::kConfigMaps, memory.stores.config_maps,
+                       {.field_selector = "metadata.name=" + std::string(api::kImagesConfigMap), .optional = true});
   const cache::ControllerOptions needs{
       .needs = {&memory.stores.airlocks, &memory.stores.releases, &memory.stores.approvals}};
   wake_airlock_ = services.AddController("airlock", airlocks_, needs);
@@ -117,6 +190,18 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
     if (before && !after) outside_.Forget(before->meta.key.name);
   });
   TellGates(services, memory);
+  WatchUsers(services.caches, memory.stores, *wake_airlock_, services.AddController("release_users", users_));
+  wake_follower_ = services.AddController("follower", images_, {.many_keys = true, .needs = needs.needs});
+  WakePlainFollowers(services.caches, memory, *wake_follower_);
+  wake_due_images_ =
+      services.AddController("due_images", due_images_, {.many_keys = true, .needs = {&memory.stores.config_maps}});
+  memory.stores.config_maps.AddListener([this](const auto& before, const auto& after) {
+    wake_due_images_->After(kSettles, {"", Changed(before, after).meta.key.ns});
+  });
+  memory.stores.airlocks.AddListener([this](const auto& before, const auto& after) {
+    if (!after) due_images_.Forget(before->meta.key.name);
+  });
+  ExposeReleaseMetrics(memory.stores, services.clock, services.metrics);
 }
 
 }  // namespace rempart::airlock

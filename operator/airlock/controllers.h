@@ -1,12 +1,18 @@
-// The controllers of suppliers' updates, each with what wakes it: an airlock's releases (airlock), and a release's
-// signatures (release). Their kinds are optional: where the definitions are not installed, all else goes on.
+// The controllers of suppliers' updates, each with what enqueues it: an airlock's releases (airlock), a release's
+// signatures (release), a plain workload's images (follower), a namespace's ConfigMap (due_images), and who still runs
+// withdrawn images (release_users). Their kinds are optional: where the CRDs are not installed, all else goes on.
 #pragma once
 
 #include <optional>
+#include <string>
 
+#include "operator/airlock/admission.h"
 #include "operator/airlock/airlock_reconciler.h"
+#include "operator/airlock/due_images.h"
+#include "operator/airlock/image_writer.h"
 #include "operator/airlock/memory.h"
 #include "operator/airlock/outside.h"
+#include "operator/airlock/release_verifier.h"
 #include "operator/airlock/verification.h"
 #include "operator/cache/services.h"
 
@@ -18,8 +24,21 @@ class AirlockControllers {
   AirlockControllers(const cache::Services& services, Memory& memory, const kube::Waker& workload,
                      Verifications::OpenRegistry open_registry, Outside::Means means);
 
+  // Any thread.
+  api::ReleaseAdmission AdmissionOf(const std::string& region) { return admission_.Of(region); }
+
  private:
-  std::optional<kube::Waker> wake_airlock_;
+  // Passes a region on to its admission policies. As a controller, so that the queue merges a rollback's many changes.
+  struct UsersChanged {
+    const cache::RegionNews& news;
+    Result<kube::Outcome> Reconcile(kube::ReconcileContext& context) const;
+  };
+
+  std::optional<kube::Waker> wake_airlock_, wake_follower_, wake_due_images_;
+  AdmissionPlanner admission_;
+  UsersChanged users_;
+  ImageWriter images_;
+  DueImages due_images_;
   Verifications verifications_;
   ReleaseVerifier verifier_;
   Outside outside_;

@@ -1,123 +1,159 @@
 #include "operator/airlock/followers.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "operator/airlock/admission.h"
+#include "operator/airlock/membership.h"
+#include "operator/airlock/version.h"
 #include "operator/workload/child.h"
-#include "operator/workload/health.h"
 
 namespace rempart::airlock {
 namespace {
 
-// A strategy may leave old pods to somebody who deletes them (OnDelete), or keep some (partition).
-bool AllUpdated(const api::TenantWorkload& workload, const api::Child& child) {
-  switch (workload.kind) {
-    case api::ChildKind::kDeployment:
-    case api::ChildKind::kStatefulSet:
-      return child.updated >= workload::PodsWanted(workload, child);
-    case api::ChildKind::kDaemonSet:
-      return child.updated >= child.replicas;
-    default:
-      return true;
-  }
+bool IsReleaseOf(const api::Release& release, const api::Airlock& airlock, const std::string& channel) {
+  return release.airlock == airlock.meta.key.name && release.channel == channel && !release.released_into.empty();
+}
+
+// Of two releases with the same images: one that has reached the wave and is not withdrawn, then the newer.
+bool IsLikelier(const api::Release& one, const api::Release& other, const std::string& wave) {
+  const auto reached = [&](const api::Release& release) {
+    const State state = ParseState(release.state).value_or(State::kPending);
+    return state == State::kRolledOut || (!IsWithdrawn(state) && std::ranges::count(release.started_waves, wave) > 0);
+  };
+  return reached(one) != reached(other) ? reached(one) : CompareVersions(one.version, other.version) > 0;
 }
 
 }  // namespace
 
 std::map<std::string, std::vector<Follower>> Followers::Of(const api::Airlock& airlock, WallTime now) {
+  ++round_;
+  proven_.clear();
   std::map<std::string, std::vector<Follower>> channels;
-  std::map<kube::ObjectKey, bool> there;
-  for (const auto& workload : caches_.workloads.List()) {
-    if (!workload->update || workload->update->airlock != airlock.meta.key.name || workload->meta.deleting) continue;
-    if (caches_.RegionNameOf(*workload) != airlock.region) continue;
-    const auto wave = std::ranges::find_if(
-        airlock.waves, [&](const api::Wave& one) { return one.selector.Matches(workload->labels); });
-    if (wave == airlock.waves.end()) continue;
-    channels[workload->update->channel].push_back(
-        Look(*workload, *wave, static_cast<std::size_t>(wave - airlock.waves.begin()), now));
+  for (const auto& one : caches_.workloads.List()) {
+    if (!one->update || one->update->airlock != airlock.meta.key.name || one->meta.deleting) continue;
+    const auto ns = caches_.namespaces.Get({"", one->meta.key.ns});
+    const auto wave = ns ? airlock.WaveOf(ns->labels, one->labels) : std::nullopt;
+    if (!wave || caches_.RegionNameOf(*one) != airlock.region) continue;
+    auto child = caches_.Children(one->kind).Get(one->meta.key);
+    if (child && !workload::IsChildOf(*child, *one)) child = nullptr;
+    const std::string& channel = one->update->channel;
+    channels[channel].push_back(
+        Observe(airlock, {one->meta.key, one->meta, channel, *wave, one.get(), std::move(child)}, now));
+  }
+  const AirlockFinder finder(caches_, memory_.stores);
+  for (const auto& one : caches_.Subscribers()) {
+    const auto ns = caches_.namespaces.Get({"", one->meta.key.ns});
+    const api::Airlock* its = ns && !one->meta.deleting ? finder.Find(*one, *ns) : nullptr;
+    if (its == nullptr || its->meta.key != airlock.meta.key) continue;
+    const std::string& channel = one->subscription->channel;
+    if (const auto wave = airlock.WaveOf(ns->labels, one->subscription->labels))
+      channels[channel].push_back(Observe(airlock, {PlainKey(*one), one->meta, channel, *wave, nullptr, one}, now));
   }
   for (auto& [channel, followers] : channels) std::ranges::sort(followers, {}, &Follower::key);
-  std::scoped_lock lock(mutex_);
-  std::erase_if(seen_, [&](const auto& one) {
-    const bool gone = caches_.workloads.Get(one.first) == nullptr;
-    if (gone) book_.Forget(one.first);
-    return gone;
-  });
+  ForgetOthers(airlock);
   return channels;
 }
 
-std::map<std::string, kube::ObjectKey, std::less<>> Followers::InUse() const {
-  std::map<std::string, kube::ObjectKey, std::less<>> releases;
-  for (const auto& children : caches_.children)
-    for (const auto& child : children->List())
-      if (!child->release.empty()) releases.try_emplace(child->release, child->meta.key);
-  return releases;
-}
-
-Follower Followers::Look(const api::TenantWorkload& workload, const api::Wave& wave, std::size_t place, WallTime now) {
-  Follower follower{.key = workload.meta.key, .wave = place, .given = book_.Get(workload.meta.key).value_or("")};
-  const auto child = caches_.Children(workload.kind).Get(workload.meta.key);
-  bool moving = false;
-  Now seen_now{.fail_after = wave.fail_after, .time = now};
-  if (child && workload::IsChildOf(*child, workload)) {
-    seen_now.generation = child->meta.generation;
-    follower.made = true;
-    follower.runs = child->release;
-    follower.failed = workload::RolloutFailed(*child);  // refused pods heal by themselves, or take too long
-    follower.ready = workload::JudgeReady(workload, *child, api::Language::kEnglish).status == workload::Verdict::kTrue;
-    follower.updated = AllUpdated(workload, *child);
-    for (const auto& pod : caches_.PodsOfWorkload(workload.meta.key)) {
-      if (pod->ended()) continue;
-      moving = moving || (!pod->node.empty() && !caches_.OnQualifiedNode(*pod));
-      if (!pod->meta.deleting) seen_now.newest_pod = std::max(seen_now.newest_pod, pod->ready_since);
-    }
+Follower Followers::Observe(const api::Airlock& airlock, const Source& source, WallTime now) {
+  const api::Wave& wave = airlock.waves[source.wave];
+  const bool existed = round_ == 1;
+  Tracked& tracked = tracked_[source.key];
+  if (tracked.uid != source.meta.uid || tracked.channel != source.channel)
+    tracked = {.uid = source.meta.uid, .channel = source.channel, .state = FollowerState(existed)};
+  if (tracked.wave != wave.name) {
+    tracked.wave = wave.name;
+    tracked.joined = existed ? std::min(source.meta.created, now) : now;
   }
-  std::scoped_lock lock(mutex_);
-  const auto [it, first] = seen_.try_emplace(workload.meta.key);
-  Remember(it->second, first, follower, seen_now);
-  Seen& seen = it->second;
-  seen.moving = !follower.ready && (moving || seen.moving);
-  follower.moving = seen.moving;
-  // A CronJob's pods come and go: what counts is since when it has its template.
-  follower.since = workload.kind == api::ChildKind::kCronJob && follower.ready ? seen.ready_from : seen.since;
-  follower.changed = seen.changed;
-  follower.unready_before = seen.unready_before;
-  follower.given_since = seen.given_since;
+  tracked.round = round_;
+
+  const bool has_status = source.workload != nullptr && source.child;
+  auto given = memory_.stores.releases.Get({"", memory_.book.Get(source.key).value_or("")});
+  if (given && !IsReleaseOf(*given, airlock, source.channel)) given = nullptr;
+  FindRunning(airlock, source, given.get(), tracked);
+  Follower follower{
+      .key = source.key, .wave = source.wave, .runs = tracked.runs, .given = tracked.given, .joined = tracked.joined};
+  follower.proven_images =
+      std::ranges::all_of(tracked.digests, [this](const std::string& one) { return IsProvenImage(one); });
+  // After a restart, its status confirms that the operator wrote these images.
+  if (!given && has_status && source.workload->release == follower.runs) follower.given = follower.runs;
+
+  const auto owned = source.workload != nullptr ? caches_.PodsOfWorkload(source.key) : caches_.PodsOfOwner(source.key);
+  std::vector<FollowerPod> pods;
+  pods.reserve(owned.size());
+  for (const auto& pod : owned) pods.push_back({pod.get(), !pod->ready && NodeIsLost(*pod)});
+  tracked.state.Observe({source.child.get(), tracked.digests, pods, wave.fail_after, now}, follower);
+  if (source.workload == nullptr) {
+    follower.owner_writes = source.child->subscription->owner_writes;
+    follower.shares_values = follower.owner_writes || source.child->subscription->of_helm;
+    if (follower.runs != follower.given && memory_.reverted.Get(source.key) == follower.given)
+      follower.obstacle = Obstacle::kReverted;
+  }
   return follower;
 }
 
-void Followers::Remember(Seen& seen, bool first, const Follower& follower, const Now& now) {
-  const bool changing = !follower.given.empty() && follower.given != follower.runs;
-  if (!changing || seen.given != follower.given) seen.given_since = changing ? now.time : WallTime{};
-  seen.given = follower.given;
-  // What the pods say themselves survives a restart. To be unready has a time of its own.
-  const WallTime told = now.newest_pod != WallTime{} ? std::min(now.newest_pod, now.time) : now.time;
-  if (first || seen.runs != follower.runs) {
-    seen.runs = follower.runs;
-    seen.ready = follower.ready;
-    seen.changed = false;
-    seen.unready_before = Duration::zero();
-    seen.since = follower.ready ? told : now.time;
-    seen.ready_from = first ? WallTime{} : now.time;
-    seen.generation = now.generation;
-  } else if (seen.ready && !follower.ready) {
-    // Its template or its number of pods was changed, by a tenant or an autoscaler: that is not the release's doing.
-    seen.changed = now.generation != seen.generation;
-    seen.ready = false;
-    seen.whole_since = std::exchange(seen.since, now.time);
-  } else if (!seen.ready && follower.ready) {
-    if (!seen.changed) seen.unready_before += now.time - seen.since;
-    seen.since = seen.changed ? seen.whole_since : told;
-    seen.ready_from = now.time;
-    seen.ready = true;
-    seen.changed = false;
-  } else if (follower.ready && now.generation == seen.generation && now.newest_pod > seen.newest_pod) {
-    seen.since = std::max(seen.since, told);  // it was unready between two looks
-  }
-  if (!follower.ready) return;
-  seen.generation = now.generation;
-  seen.newest_pod = now.newest_pod;
-  if (now.time - seen.since >= now.fail_after) seen.unready_before = Duration::zero();
+// By the digests of its template alone: tenants write its annotations.
+void Followers::FindRunning(const api::Airlock& airlock, const Source& source, const api::Release* given,
+                            Tracked& tracked) const {
+  const Stores& stores = memory_.stores;
+  const std::string name = given != nullptr ? given->meta.key.name : "";
+  const std::uint64_t child_version = source.child ? source.child->meta.resource_version : 0,
+                      releases_version = stores.releases.seen();
+  if (tracked.given == name && tracked.source_version == source.meta.resource_version &&
+      tracked.child_version == child_version && tracked.releases_version == releases_version)
+    return;
+  tracked.given = name;
+  tracked.source_version = source.meta.resource_version;
+  tracked.child_version = child_version;
+  tracked.releases_version = releases_version;
+  tracked.runs.clear();
+  tracked.digests.clear();
+  if (!source.child) return;
+  const auto take = [&](const api::Release& release) {
+    const auto matches =
+        MatchImages(*source.child, source.workload != nullptr ? &*source.workload->update : nullptr, release, stores);
+    if (matches.empty() || !std::ranges::all_of(matches, &ImageMatch::Applied)) return false;
+    std::set<std::string> digests;
+    for (const ImageMatch& match : matches) digests.insert(match.image->digest);
+    tracked.runs = release.meta.key.name;
+    tracked.digests.assign(digests.begin(), digests.end());
+    return true;
+  };
+  if (given != nullptr && take(*given)) return;
+  api::ReleasePtr best;
+  for (const std::string& digest : source.child->image_digests)
+    for (const api::ReleasePtr& release : stores.ReleasedWith(digest))
+      if (IsReleaseOf(*release, airlock, source.channel) && (!best || IsLikelier(*release, *best, tracked.wave)) &&
+          take(*release))
+        best = release;
+}
+
+bool Followers::NodeIsLost(const api::Pod& pod) const {
+  if (pod.node.empty()) return false;
+  const auto node = caches_.nodes.Get({"", pod.node});
+  return !node || node->HasTaint("node.kubernetes.io/not-ready") || node->HasTaint("node.kubernetes.io/unreachable") ||
+         (!pod.region.empty() && pod.region != node->region_label);
+}
+
+bool Followers::IsProvenImage(const std::string& digest) {
+  const auto [it, added] = proven_.try_emplace(digest);
+  if (added) it->second = AnyProven(memory_.stores.ReleasedWith(digest));
+  return it->second;
+}
+
+void Followers::ForgetOthers(const api::Airlock& airlock) {
+  std::erase_if(tracked_, [&](const auto& one) {
+    if (one.second.round == round_) return false;
+    // Another airlock may have planned it by now.
+    const auto workload = caches_.workloads.Get(one.first);
+    const auto release = memory_.stores.releases.Get({"", memory_.book.Get(one.first).value_or("")});
+    const std::string& planner = release                        ? release->airlock
+                                 : workload && workload->update ? workload->update->airlock
+                                                                : airlock.meta.key.name;
+    if (planner == airlock.meta.key.name) memory_.book.Forget(one.first);
+    return true;
+  });
 }
 
 }  // namespace rempart::airlock

@@ -1,53 +1,59 @@
-// The workloads of a channel as the waves see them, with what has to be remembered of each between two looks.
+// The workloads that follow one airlock's channels, as the waves see them: TenantWorkloads, and plain workloads with a
+// subscription. Owned by the airlock's reconcile; not thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <map>
-#include <mutex>
-#include <set>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
+#include "operator/airlock/follower_state.h"
+#include "operator/airlock/memory.h"
 #include "operator/airlock/waves.h"
 #include "operator/api/airlock.h"
 #include "operator/cache/caches.h"
-#include "operator/workload/release_book.h"
 
 namespace rempart::airlock {
 
-// Thread-safe.
 class Followers {
  public:
-  Followers(const cache::Caches& caches, workload::ReleaseBook& book) : caches_(caches), book_(book) {}
+  Followers(const cache::Caches& caches, Memory& memory) : caches_(caches), memory_(memory) {}
 
-  // Those that take images from this airlock, are in its region, and in one of its waves; by channel.
+  // Those that are in its region and in one of its waves; by channel, sorted.
   std::map<std::string, std::vector<Follower>> Of(const api::Airlock& airlock, WallTime now);
-  // The releases whose images any child has, whoever it follows by now, each with one that does.
-  std::map<std::string, kube::ObjectKey, std::less<>> InUse() const;
 
  private:
-  // What is remembered of a workload, since its child came to run what it runs.
-  struct Seen {
+  struct Source {
+    kube::ObjectKey key;
+    const kube::Meta& meta;
+    const std::string& channel;
+    std::size_t wave;
+    const api::TenantWorkload* workload;  // null for a plain one
+    cache::ChildPtr child;
+  };
+  struct Tracked {
+    std::string uid, channel, wave;
+    WallTime joined{};
+    FollowerState state;
+    std::uint64_t round = 0;  // in which it was last seen
+    // What it runs, and the versions that this was found for.
     std::string runs, given;
-    bool ready = false, moving = false, changed = false;
-    std::int64_t generation = 0;  // of the child, when it was last ready
-    WallTime since{}, ready_from{}, given_since{};
-    WallTime whole_since{};  // since when it had been ready, until now
-    WallTime newest_pod{};   // since when the last of its pods was ready, when all were
-    Duration unready_before{0};
+    std::vector<std::string> digests;
+    std::uint64_t source_version = 0, child_version = 0, releases_version = 0;
   };
-  struct Now {
-    std::int64_t generation = 0;
-    WallTime newest_pod{};  // no time where that is not known
-    Duration fail_after{0};
-    WallTime time;
-  };
-  static void Remember(Seen& seen, bool first, const Follower& follower, const Now& now);
-  Follower Look(const api::TenantWorkload& workload, const api::Wave& wave, std::size_t place, WallTime now);
+  Follower Observe(const api::Airlock& airlock, const Source& source, WallTime now);
+  void FindRunning(const api::Airlock& airlock, const Source& source, const api::Release* given,
+                   Tracked& tracked) const;
+  bool NodeIsLost(const api::Pod& pod) const;
+  bool IsProvenImage(const std::string& digest);
+  void ForgetOthers(const api::Airlock& airlock);
 
   const cache::Caches& caches_;
-  workload::ReleaseBook& book_;
-  std::mutex mutex_;
-  std::map<kube::ObjectKey, Seen> seen_;
+  Memory& memory_;
+  std::uint64_t round_ = 0;
+  std::map<std::string, bool> proven_;  // by digest, for one round
+  std::unordered_map<kube::ObjectKey, Tracked, kube::ObjectKeyHash> tracked_;
 };
 
 }  // namespace rempart::airlock

@@ -52,7 +52,7 @@ Verdict ParseVerdict(std::string_view text) {
 
 SoakLook LookAtSoak(const std::vector<GateRule>& rules, const std::vector<GateAnswer>& answers, WallTime begun,
                     Duration length, WallTime now, GatedSoak& soak) {
-  if (rules.empty()) soak = {};  // there were some, and the time that they took counts no more
+  if (rules.empty() && !soak.gates.empty()) soak = {};  // there were some, and the time that they took counts no more
   SoakLook look;
   const auto look_at = [&](WallTime time) { look.look_again = std::min(look.look_again.value_or(time), time); };
   GatedSoak next{.held_since = soak.held_since, .held = soak.held};
@@ -93,6 +93,25 @@ SoakLook LookAtSoak(const std::vector<GateRule>& rules, const std::vector<GateAn
     look_at(due);
   }
   if (look.until && *look.until > now) look_at(*look.until);
+  return look;
+}
+
+SoakLook RecheckGates(const std::vector<GateRule>& rules, const std::vector<GateAnswer>& answers, WallTime begun,
+                      WallTime now, GatedSoak& soak) {
+  std::vector<GateProgress> gates;
+  gates.reserve(rules.size());
+  for (const GateRule& rule : rules) gates.push_back(Update(rule, answers, soak, begun, now));
+  soak.gates = std::move(gates);
+  SoakLook look;
+  for (std::size_t i = 0; i < rules.size(); ++i) {
+    const GateProgress& gate = soak.gates[i];
+    if (gate.failures > 0) look.held_by = &gate;
+    if (gate.failures >= rules[i].failures) look.broken_by = &gate;
+    const bool due = !gate.asked || *gate.asked + rules[i].every <= now;
+    if (due) look.ask.push_back(gate.name);
+    const WallTime next = (due ? now : *gate.asked) + rules[i].every;
+    look.look_again = std::min(look.look_again.value_or(next), next);
+  }
   return look;
 }
 

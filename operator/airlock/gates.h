@@ -70,4 +70,9 @@ struct SoakLook {
 SoakLook LookAtSoak(const std::vector<GateRule>& rules, const std::vector<GateAnswer>& answers, WallTime begun,
                     Duration length, WallTime now, GatedSoak& soak);
 
+// The gates of a wave that is done, while later waves roll out. Only a bad answer holds these, until a good one
+// follows: a canary that its tenant scales down has no data.
+SoakLook RecheckGates(const std::vector<GateRule>& rules, const std::vector<GateAnswer>& answers, WallTime begun,
+                      WallTime now, GatedSoak& soak);
+
 }  // namespace rempart::airlock

@@ -15,6 +15,7 @@ namespace rempart::airlock {
 struct Memory {
   Stores stores;
   workload::ReleaseBook book;
+  workload::ReleaseBook reverted;  // plain workloads, each with the release that the operator gave up writing
 
   // What workloads get of it.
   void AddTo(workload::Supplies& supplies) {

@@ -4,8 +4,11 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <set>
 #include <utility>
 
+#include "operator/airlock/admission.h"
+#include "operator/airlock/status_json.h"
 #include "operator/api/conditions.h"
 #include "src/base/json_members.h"
 #include "src/base/text.h"
@@ -17,99 +20,63 @@ namespace {
 using api::Condition;
 using api::Say;
 
-constexpr std::size_t kMaxMessage = 1000;
-
-std::string TextAt(const Json& object, const char* key) {
-  const Json* member = FindMember(object, key);
-  return member != nullptr && member->is_string() ? member->get<std::string>() : "";
-}
-int IntAt(const Json& object, const char* key) {
-  const Json* member = FindMember(object, key);
-  return member != nullptr && member->is_number_integer() ? member->get<int>() : 0;
-}
-
-bool Ended(State state) {
-  return state == State::kWentBack || state == State::kStopped || state == State::kAborted ||
-         state == State::kSuperseded;
-}
-
-Json GatesJson(const std::vector<GateProgress>& gates) {
-  Json list = Json::array();
-  for (const GateProgress& gate : gates) {
-    if (!gate.asked) continue;
-    Json one = {{"name", gate.name},
-                {"answer", ToString(gate.reply.verdict)},
-                {"wanted", gate.wanted},
-                {"asked", FormatTime(*gate.asked)}};
-    if (!gate.reply.value.empty()) one["value"] = gate.reply.value;
-    if (!gate.reply.message.empty()) one["message"] = CleanText(gate.reply.message, kMaxMessage);
-    if (gate.failures > 0) one["failures"] = gate.failures;
-    list.push_back(std::move(one));
-  }
-  return list;
-}
-
-GatedSoak ReadGatedSoak(const Json& wave) {
-  GatedSoak soak;
-  if (const auto since = ParseTime(TextAt(wave, "heldSince"))) soak.held_since = *since;
-  if (const auto held = ParseDuration(TextAt(wave, "held"))) soak.held = *held;
-  const Json* gates = FindMember(wave, "gates");
-  if (gates == nullptr || !gates->is_array()) return soak;
-  for (const Json& one : *gates) {
-    GateProgress gate{.name = TextAt(one, "name"),
-                      .wanted = TextAt(one, "wanted"),
-                      .reply = {ParseVerdict(TextAt(one, "answer")), TextAt(one, "value"), TextAt(one, "message")}};
-    if (const auto asked = ParseTime(TextAt(one, "asked"))) gate.asked = *asked;
-    gate.failures = IntAt(one, "failures");
-    soak.gates.push_back(std::move(gate));
-  }
-  return soak;
-}
-
-Json NoticesJson(const std::vector<Notice>& notices) {
-  Json list = Json::array();
-  for (const Notice& notice : notices) {
-    Json one = {{"event", notice.event},
-                {"to", notice.to},
-                {"attempt", notice.attempt},
-                {"state", ToString(notice.state)},
-                {"since", FormatTime(notice.since)},
-                {"tries", notice.tries}};
-    if (notice.tried) one["tried"] = FormatTime(*notice.tried);
-    if (!notice.message.empty()) one["message"] = CleanText(notice.message, kMaxMessage);
-    list.push_back(std::move(one));
-  }
-  return list;
-}
-
-Json WavesJson(const std::vector<WaveProgress>& waves) {
-  Json list = Json::array();
-  for (const WaveProgress& wave : waves) {
-    Json one = {{"name", wave.name}, {"state", ToString(wave.state)}, {"updated", wave.updated}, {"total", wave.total}};
-    if (wave.started) one["started"] = FormatTime(*wave.started);
-    if (wave.soak_until) one["soakUntil"] = FormatTime(*wave.soak_until);
-    if (!wave.excused.empty()) one["excused"] = wave.excused;
-    if (Json gates = GatesJson(wave.gated.gates); !gates.empty()) one["gates"] = std::move(gates);
-    if (wave.gated.held_since) one["heldSince"] = FormatTime(*wave.gated.held_since);
-    if (wave.gated.held > Duration::zero()) one["held"] = FormatDuration(wave.gated.held);
-    list.push_back(std::move(one));
-  }
-  return list;
-}
+constexpr std::size_t kMaxRecordedKeys = 800;  // as the CRD has it
 
 // The status where it was written for this very object: else a copy would bring its images along.
 Json OwnStatus(const api::Release& release) {
   Json status = api::StatusBefore(release.status_json);
-  return TextAt(status, "uid") == release.meta.uid ? status : Json::object();
+  return MemberText(status, "uid") == release.meta.uid ? status : Json::object();
 }
 
-Condition Verified(const ReleaseFacts& facts, const Json& before) {
+bool IsTrusted(const VerifyingKey& key, const api::Release& release, const api::Airlock& airlock) {
+  const auto image = std::ranges::find(release.images, key.image, &api::ReleaseImage::name);
+  return image != release.images.end() && std::ranges::any_of(airlock.signatories, [&](const api::Signatory& one) {
+           return one.key.id() == key.id && one.SignsFor(image->repository);
+         });
+}
+
+// A key stays on record after the airlock has dropped it.
+std::vector<VerifyingKey> KeysOnRecord(const ReleaseFacts& facts) {
+  std::vector<VerifyingKey> keys = ReadRecordedKeys(*facts.release);
+  for (const VerifyingKey& key : facts.verification.keys)
+    if (keys.size() < kMaxRecordedKeys && std::ranges::count(keys, key) == 0) keys.push_back(key);
+  return keys;
+}
+
+Condition VerifiedByRecord(const ReleaseFacts& facts, const std::vector<VerifyingKey>& keys) {
+  const bool trusted = KeysStillCount(keys, *facts.release, *facts.airlock);
+  std::set<std::string> names;
+  for (const VerifyingKey& key : keys)
+    if (IsTrusted(key, *facts.release, *facts.airlock) == trusted) names.insert(key.name);
+  const std::string list = fmt::format("{}", fmt::join(names, ", "));
+  if (trusted) return {"Verified", "True", "Signed", Say(facts.language, "signed by {}", "signée par {}", list)};
+  return {"Verified", "False", "KeyRemoved",
+          Say(facts.language, "signed by {}, a key that the airlock no longer accepts",
+              "signée par {}, une clé que le sas n'accepte plus", list)};
+}
+
+Condition Released(const ReleaseFacts& facts) {
+  if (!facts.Admitted() && facts.release->released_into.empty())
+    return {"Released", "False", "NotLetIn",
+            Say(facts.language, "its images may not run in the region yet",
+                "ses images ne peuvent pas encore tourner dans la région")};
+  if (ImagesAreWithdrawn(*facts.release, ToString(facts.progress.state)))
+    return {"Released", "False", "Withdrawn",
+            Say(facts.language, "its images are not released for new workloads",
+                "ses images ne sont plus admises pour de nouvelles charges")};
+  return {"Released", "True", "LetIn",
+          Say(facts.language, "its images may run in the region", "ses images peuvent tourner dans la région")};
+}
+
+Condition Verified(const ReleaseFacts& facts, const std::vector<VerifyingKey>& keys, const Json& before) {
   if (!facts.release->Usable()) return {"Verified", "False", "Invalid", facts.release->invalid};
-  // After a restart it stays what it was until the registry has answered.
-  if (!facts.verification.asked)
+  const bool ended = IsFinal(facts.progress.state) && facts.verification.result != Verification::kVerified;
+  if (ended && !keys.empty() && facts.airlock != nullptr) return VerifiedByRecord(facts, keys);
+  // After a restart it stays what it was until the registry has answered, which may have deleted old images.
+  if (!facts.verification.asked || (ended && facts.verification.result == Verification::kUnknown))
     for (const Json& one : before)
-      if (TextAt(one, "type") == "Verified")
-        return {"Verified", TextAt(one, "status"), TextAt(one, "reason"), TextAt(one, "message")};
+      if (MemberText(one, "type") == "Verified")
+        return {"Verified", MemberText(one, "status"), MemberText(one, "reason"), MemberText(one, "message")};
   switch (facts.verification.result) {
     case Verification::kVerified:
       return {"Verified", "True", "Signed", facts.verification.message};
@@ -121,12 +88,12 @@ Condition Verified(const ReleaseFacts& facts, const Json& before) {
   return {"Verified", "Unknown", "CannotTell", facts.verification.message};
 }
 
-std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const Json& before) {
+std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector<VerifyingKey>& keys,
+                                    const Json& before) {
   const Progress& progress = facts.progress;
   const std::string state(ToString(progress.state));
   const bool rolled_out = progress.state == State::kRolledOut;
-  const bool released = facts.Admitted() || !facts.release->released_into.empty();
-  const bool ended = Ended(progress.state);
+  const bool ended = IsFinal(progress.state) && !rolled_out;
   std::string message = progress.message;
   if (message.empty() && progress.state == State::kPending)
     message =
@@ -134,17 +101,13 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const Json& befor
   if (facts.release->meta.deleting && !facts.used_by.empty())
     message = Say(facts.language, "is deleted once no workload runs it, as {} does",
                   "supprimée dès qu'aucune charge ne l'utilise, comme {}", facts.used_by);
-  return {
-      Verified(facts, before),
-      {"Approved", facts.approval.enough ? "True" : "False", facts.approval.enough ? "QuorumMet" : "ApprovalsMissing",
-       facts.approval.message},
-      {"Released", released ? "True" : "False", released ? "LetIn" : "NotLetIn",
-       released ? Say(facts.language, "its images may run in the region", "ses images peuvent tourner dans la région")
-                : Say(facts.language, "its images may not run in the region yet",
-                      "ses images ne peuvent pas encore tourner dans la région")},
-      {"RolledOut", rolled_out ? "True" : "False", state, message},
-      {"Stalled", ended ? "True" : "False", state, ended ? message : ""},
-      {"Ready", rolled_out ? "True" : "False", state, message}};
+  return {Verified(facts, keys, before),
+          {"Approved", facts.approval.enough ? "True" : "False",
+           facts.approval.enough ? "QuorumMet" : "ApprovalsMissing", facts.approval.message},
+          Released(facts),
+          {"RolledOut", rolled_out ? "True" : "False", state, message},
+          {"Stalled", ended ? "True" : "False", state, ended ? message : ""},
+          {"Ready", rolled_out ? "True" : "False", state, message}};
 }
 
 void Tell(const ReleaseFacts& facts, const Json& before, const std::vector<Condition>& conditions,
@@ -167,49 +130,43 @@ void Tell(const ReleaseFacts& facts, const Json& before, const std::vector<Condi
 Progress ReadProgress(const api::Release& release) {
   const Json status = OwnStatus(release);
   Progress progress;
-  const auto state = ParseState(TextAt(status, "state"));
+  const auto state = ParseState(MemberText(status, "state"));
   if (!state) return progress;
   progress.state = *state;
-  progress.message = TextAt(status, "message");
-  progress.attempt = IntAt(status, "attempt");
-  const Json* waves = FindMember(status, "waves");
-  if (waves == nullptr || !waves->is_array()) return progress;
-  for (const Json& one : *waves) {
-    const auto wave_state = ParseWaveState(TextAt(one, "state"));
-    if (!wave_state) continue;
-    WaveProgress wave{.name = TextAt(one, "name"), .state = *wave_state};
-    if (const auto started = ParseTime(TextAt(one, "started"))) wave.started = *started;
-    wave.updated = IntAt(one, "updated");
-    wave.total = IntAt(one, "total");
-    wave.gated = ReadGatedSoak(one);
-    if (const Json* excused = FindMember(one, "excused"); excused != nullptr && excused->is_array())
-      for (const Json& workload : *excused)
-        if (workload.is_string()) wave.excused.push_back(workload.get<std::string>());
-    progress.waves.push_back(std::move(wave));
-  }
+  progress.message = MemberText(status, "message");
+  progress.attempt = MemberInt(status, "attempt");
+  progress.waves = ReadWaves(status);
+  progress.since = MemberTime(status, "since");
+  // Earlier operators did not write it.
+  for (const Json& one : MemberList(status, "conditions"))
+    if (!progress.since && MemberText(one, "type") == (*state == State::kRolledOut ? "RolledOut" : "Stalled"))
+      progress.since = MemberTime(one, "lastTransitionTime");
   return progress;
 }
 
-std::vector<Notice> ReadNotices(const api::Release& release) {
-  std::vector<Notice> notices;
+std::vector<Notice> ReadNotices(const api::Release& release) { return ReadNoticeList(OwnStatus(release)); }
+
+std::vector<ApprovalRecord> ReadRecordedApprovals(const api::Release& release) {
   const Json status = OwnStatus(release);
-  const Json* list = FindMember(status, "notices");
-  if (list == nullptr || !list->is_array()) return notices;
-  for (const Json& one : *list) {
-    const auto state = ParseDelivery(TextAt(one, "state"));
-    const auto since = ParseTime(TextAt(one, "since"));
-    if (!state || !since) continue;
-    Notice notice{.event = TextAt(one, "event"),
-                  .to = TextAt(one, "to"),
-                  .attempt = IntAt(one, "attempt"),
-                  .state = *state,
-                  .since = *since,
-                  .tries = IntAt(one, "tries"),
-                  .message = TextAt(one, "message")};
-    if (const auto tried = ParseTime(TextAt(one, "tried"))) notice.tried = *tried;
-    notices.push_back(std::move(notice));
-  }
-  return notices;
+  std::vector<ApprovalRecord> records = ReadApprovals(status);
+  if (records.empty())
+    for (std::string& name : MemberTexts(status, "approvers")) records.push_back({.name = std::move(name)});
+  return records;
+}
+
+std::vector<VerifyingKey> ReadRecordedKeys(const api::Release& release) {
+  const Json status = OwnStatus(release);
+  std::vector<VerifyingKey> keys;
+  for (const Json& one : MemberList(status, "keys"))
+    keys.push_back({MemberText(one, "image"), MemberText(one, "name"), MemberText(one, "id")});
+  return keys;
+}
+
+bool KeysStillCount(const std::vector<VerifyingKey>& keys, const api::Release& release, const api::Airlock& airlock) {
+  return std::ranges::all_of(release.images, [&](const api::ReleaseImage& image) {
+    return std::ranges::any_of(
+        keys, [&](const VerifyingKey& key) { return key.image == image.name && IsTrusted(key, release, airlock); });
+  });
 }
 
 Happened HappenedTo(const ReleaseFacts& facts, const Progress& before) {
@@ -233,8 +190,8 @@ Happened HappenedTo(const ReleaseFacts& facts, const Progress& before) {
 
 bool HasEnded(const api::Release& release) {
   const Progress progress = ReadProgress(release);
-  return !release.released_into.empty() && progress.attempt == release.attempt &&
-         (progress.state == State::kRolledOut || Ended(progress.state));
+  return !release.released_into.empty() &&
+         (progress.state == State::kRolledOut || (progress.attempt == release.attempt && IsFinal(progress.state)));
 }
 
 ReleaseStatusPlan PlanReleaseStatus(const ReleaseFacts& facts, WallTime now) {
@@ -242,8 +199,9 @@ ReleaseStatusPlan PlanReleaseStatus(const ReleaseFacts& facts, WallTime now) {
   ReleaseStatusPlan plan;
   const Json before = api::StatusBefore(release.status_json);
   const Json conditions_before = api::ConditionsOf(OwnStatus(release));
-  std::vector<Condition> conditions = ConditionsOf(facts, conditions_before);
-  for (Condition& condition : conditions) condition.message = CleanText(condition.message, kMaxMessage);
+  const std::vector<VerifyingKey> keys = KeysOnRecord(facts);
+  std::vector<Condition> conditions = ConditionsOf(facts, keys, conditions_before);
+  for (Condition& condition : conditions) condition.message = CleanText(condition.message, kMaxStatusMessage);
   Json status = {{"observedGeneration", release.meta.generation},
                  {"state", ToString(facts.progress.state)},
                  {"attempt", facts.progress.attempt},
@@ -255,10 +213,21 @@ ReleaseStatusPlan PlanReleaseStatus(const ReleaseFacts& facts, WallTime now) {
   if (const std::string region = facts.Admitted() ? facts.region : release.released_into; !region.empty())
     status["region"] = region;
   if (!facts.approval.approvers.empty()) status["approvers"] = facts.approval.approvers;
+  // While a rollout waits for new approvals, those under which it began stay on record.
+  const bool began = !facts.approval.enough && !facts.progress.waves.empty();
+  if (const auto records = began ? ReadRecordedApprovals(release) : facts.approval.records; !records.empty())
+    status["approvals"] = ApprovalsJson(records);
+  if (facts.progress.since) status["since"] = FormatTime(*facts.progress.since);
+  for (const VerifyingKey& key : keys)
+    status["keys"].push_back({{"image", key.image},
+                              {"name", key.name},
+                              {"id", key.id},
+                              {"trusted", facts.airlock != nullptr && IsTrusted(key, release, *facts.airlock)}});
   if (!facts.notices.empty()) status["notices"] = NoticesJson(facts.notices);
-  plan.patch = kube::StatusPatch(before, std::move(status), {"message", "approvers", "region", "notices"});
+  plan.patch = kube::StatusPatch(before, std::move(status),
+                                 {"message", "approvers", "approvals", "keys", "since", "region", "notices"});
   Tell(facts, conditions_before, conditions, plan.events);
-  const bool wanted = facts.in_use || (facts.Admitted() && !release.meta.deleting);
+  const bool wanted = release.meta.deleting ? facts.in_use : facts.Admitted() || !release.released_into.empty();
   if (wanted != release.has_finalizer && (wanted ? !release.meta.deleting : true)) plan.finalizer = wanted;
   return plan;
 }

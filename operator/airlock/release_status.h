@@ -20,6 +20,10 @@ namespace rempart::airlock {
 // another object, as a backup brings it.
 Progress ReadProgress(const api::Release& release);
 std::vector<Notice> ReadNotices(const api::Release& release);
+std::vector<ApprovalRecord> ReadRecordedApprovals(const api::Release& release);
+std::vector<VerifyingKey> ReadRecordedKeys(const api::Release& release);
+// Whether each image has one of `keys` that the airlock accepts for it now.
+bool KeysStillCount(const std::vector<VerifyingKey>& keys, const api::Release& release, const api::Airlock& airlock);
 // Its turn is over for this attempt, so that nothing of it has to be verified.
 bool HasEnded(const api::Release& release);
 
@@ -28,12 +32,13 @@ struct ReleaseFacts {
   Verification verification;
   Approval approval;
   Progress progress;
-  bool in_use = false;  // a workload runs it, or may have to go back to it
+  bool in_use = false;  // if it is being deleted: a workload runs it, or may roll back to it
   std::string used_by;  // one that does, as namespace/name
   std::string region;   // the airlock's
   api::Language language = api::Language::kEnglish;
   std::vector<Notice> notices{};
-  bool outdated = false;  // a newer one of its channel has rolled out
+  bool outdated = false;                  // a newer one of its channel has rolled out
+  const api::Airlock* airlock = nullptr;  // null if it is missing or invalid
 
   bool Admitted() const {
     return release->Usable() && verification.result == Verification::kVerified && approval.enough;

@@ -1,19 +1,61 @@
 #include "operator/airlock/stores.h"
 
-#include <algorithm>
+#include <fmt/format.h>
+
+#include <utility>
 
 namespace rempart::airlock {
+namespace {
 
-std::vector<std::string> Stores::ReleasedInto(const std::string& region) const {
-  std::vector<std::string> digests;
-  for (const auto& release : releases.List()) {
-    if (release->released_into != region) continue;
-    for (const api::ReleaseImage& image : release->images) digests.push_back(image.digest);
-  }
-  std::ranges::sort(digests);
-  const auto twice = std::ranges::unique(digests);
-  digests.erase(twice.begin(), twice.end());
-  return digests;
+Result<ImagesConfigMap> DecodeImagesConfigMap(kube::View object) {
+  constexpr std::size_t kMaxValue = 64 * 1024;  // above all that the operator writes
+  auto meta = kube::DecodeMeta(object);
+  if (!meta) return Fail(std::move(meta).error().While("decode ConfigMap"));
+  ImagesConfigMap map{*std::move(meta), {}};
+  object["data"].ForEachMember(
+      [&](std::string_view key, kube::View value) { map.data.emplace(key, value.Str().substr(0, kMaxValue)); });
+  return map;
+}
+
+std::string RepositoryKey(std::string_view airlock, std::string_view channel, std::string_view repository) {
+  return fmt::format("{} {} {}", airlock, channel, repository);
+}
+
+}  // namespace
+
+Stores::Stores()
+    : airlocks("airlocks", api::DecodeAirlock),
+      releases("releases", api::DecodeRelease),
+      approvals("releaseapprovals", api::DecodeReleaseApproval),
+      config_maps("configmaps", DecodeImagesConfigMap) {
+  by_airlock_ = releases.AddIndex([](const api::Release& r, const auto& emit) { emit(r.airlock); });
+  by_digest_ = releases.AddIndex([](const api::Release& r, const auto& emit) {
+    if (r.released_into.empty()) return;
+    for (const api::ReleaseImage& image : r.images) emit(image.digest);
+  });
+  by_repository_ = releases.AddIndex([](const api::Release& r, const auto& emit) {
+    for (const api::ReleaseImage& image : r.images) emit(RepositoryKey(r.airlock, r.channel, image.repository));
+  });
+  by_release_ = approvals.AddIndex([](const api::ReleaseApproval& a, const auto& emit) { emit(a.release); });
+  by_restored_ = approvals.AddIndex([](const api::ReleaseApproval& a, const auto& emit) {
+    if (!a.restores.empty()) emit(a.restores);
+  });
+}
+
+std::vector<api::ReleasePtr> Stores::ReleasesOf(const std::string& airlock) const {
+  return releases.ByIndex(by_airlock_, airlock);
+}
+std::vector<api::ReleaseApprovalPtr> Stores::ApprovalsOf(const std::string& release) const {
+  return approvals.ByIndex(by_release_, release);
+}
+std::vector<api::ReleaseApprovalPtr> Stores::RestoresOf(const std::string& airlock) const {
+  return approvals.ByIndex(by_restored_, airlock);
+}
+std::vector<api::ReleasePtr> Stores::ReleasedWith(std::string_view digest) const {
+  return releases.ByIndex(by_digest_, digest);
+}
+bool Stores::ChannelHas(std::string_view airlock, std::string_view channel, std::string_view repository) const {
+  return releases.AnyByIndex(by_repository_, RepositoryKey(airlock, channel, repository));
 }
 
 }  // namespace rempart::airlock

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/api/airlock.h"
@@ -10,33 +11,32 @@
 
 namespace rempart::airlock {
 
+// A ConfigMap named api::kImagesConfigMap.
+struct ImagesConfigMap {
+  kube::Meta meta;
+  kube::Labels data;
+};
+
 // Thread-safe, as its stores are.
 class Stores {
  public:
-  Stores()
-      : airlocks("airlocks", api::DecodeAirlock),
-        releases("releases", api::DecodeRelease),
-        approvals("releaseapprovals", api::DecodeReleaseApproval) {
-    by_airlock_ = releases.AddIndex([](const api::Release& r, const auto& emit) { emit(r.airlock); });
-    by_release_ = approvals.AddIndex([](const api::ReleaseApproval& a, const auto& emit) { emit(a.release); });
-  }
+  Stores();
 
-  std::vector<api::ReleasePtr> ReleasesOf(const std::string& airlock) const {
-    return releases.ByIndex(by_airlock_, airlock);
-  }
-  std::vector<api::ReleaseApprovalPtr> ApprovalsOf(const std::string& release) const {
-    return approvals.ByIndex(by_release_, release);
-  }
-
-  // Digests of the images that releases brought into the region, sorted.
-  std::vector<std::string> ReleasedInto(const std::string& region) const;
+  std::vector<api::ReleasePtr> ReleasesOf(const std::string& airlock) const;
+  std::vector<api::ReleaseApprovalPtr> ApprovalsOf(const std::string& release) const;
+  std::vector<api::ReleaseApprovalPtr> RestoresOf(const std::string& airlock) const;
+  // Only those that were verified and approved once.
+  std::vector<api::ReleasePtr> ReleasedWith(std::string_view digest) const;
+  // Whether any release of the channel has an image of the repository.
+  bool ChannelHas(std::string_view airlock, std::string_view channel, std::string_view repository) const;
 
   kube::Store<api::Airlock> airlocks;
   kube::Store<api::Release> releases;
   kube::Store<api::ReleaseApproval> approvals;
+  kube::Store<ImagesConfigMap> config_maps;
 
  private:
-  int by_airlock_ = 0, by_release_ = 0;
+  int by_airlock_ = 0, by_digest_ = 0, by_repository_ = 0, by_release_ = 0, by_restored_ = 0;
 };
 
 }  // namespace rempart::airlock

@@ -1,20 +1,12 @@
 // How the releases of one channel roll out, wave by wave. Pure: what runs, what was approved and the time in, which
 // workload gets which release out. Any thread.
 //
-// One release of a channel is on its way at a time. It goes on while newer ones wait, of which the newest is next;
-// versions only grow. A wave is done once all of its workloads were ready with the release for the whole soak, without
-// a break. Where one of them fails, or stays unready for the wave's failAfter, the release goes back everywhere, to the
-// newest one that had rolled out; where there is none, it stops where it is. What went back stays out until its attempt
-// is raised.
+// One release of a channel rolls out at a time, and versions only grow. Newer ones wait, unless they are urgent. If a
+// wave breaks (wave_progress.h), the release is rolled back everywhere, or stops where there is no earlier one. It is
+// not retried until its attempt is raised.
 //
-// A wave with gates soaks while they say yes (gates.h). A gate that said no too often breaks the wave as well.
-//
-// One workload holds up no other, and answers only for what the release did to it. Where it does not take what it is
-// given, was not ready before either, or stopped being ready when somebody changed it, it is left out after its wave's
-// failAfter, and named.
-//
-// What a workload runs is read from its child, never from a status: a status that is lost costs a second soak, and
-// changes no image.
+// Only signatures and the Releases' own statuses start or supersede a release. Followers are written by tenants: they
+// can delay a wave for a bounded time, or use up its failure budget, and nothing else.
 #pragma once
 
 #include <cstddef>
@@ -25,6 +17,8 @@
 #include <vector>
 
 #include "operator/airlock/gates.h"
+#include "operator/airlock/windows.h"
+#include "operator/api/airlock.h"
 #include "operator/api/language.h"
 #include "src/base/clock.h"
 #include "src/kube/object.h"
@@ -34,28 +28,52 @@ namespace rempart::airlock {
 struct WaveRule {
   std::string name;
   Duration soak{0};
-  int max_unavailable = 1;
+  api::Amount max_unavailable = 1;
   Duration fail_after = std::chrono::minutes(10);
   std::vector<GateRule> gates{};
+  api::Amount max_failures = 0;
+  bool allow_no_pods = false;
+  WindowState window{};
+};
+
+// Why a workload does not get ready with a release, where that is not the release's fault.
+enum class Obstacle {
+  kNone,
+  kPodsMissing,  // no pod of the release is unready: others are, or cannot be created or started
+  kPodsDenied,   // by a quota or an admission policy
+  kUnschedulable,
+  kPaused,
+  kManualUpdate,  // OnDelete, or a partition
+  kReverted,      // somebody keeps changing its images back
 };
 
 // A workload that follows the channel and is in a wave.
 struct Follower {
-  kube::ObjectKey key;
-  std::size_t wave = 0;    // place among the rules
-  bool made = false;       // it has a child
-  std::string runs;        // the release whose images the child has; "" for others' images, or no child
-  std::string given;       // what the last plan gave it, as far as this process remembers; "" for nothing
-  bool ready = false;      // all of its pods are ready, with what it runs
-  WallTime since{};        // since when it has been as `ready` says, and with this release
-  bool failed = false;     // the rollout of what it runs has failed
-  bool moving = false;     // unready because its pods are moved off a lost node: nobody's fault
-  bool updated = true;     // all of its pods have what it runs: a strategy may leave them to somebody
-  bool changed = false;    // unready since somebody changed it, and not the release
-  WallTime given_since{};  // since when it has been given what it does not run; no time where that is not so
-  // For how long it was unready with this release before, and has not been ready for a while since: pods that crash
-  // again and again are ready for moments.
-  Duration unready_before{0};
+  kube::ObjectKey key;   // a TenantWorkload's, or with a name like "deployment/web"
+  std::size_t wave = 0;  // index of its rule
+  bool made = false;     // it has a pod template in the cluster
+  std::string runs;      // the release whose images that has; "" for other images
+  std::string given;     // what the last plan assigned to it; "" for nothing, or not known
+  bool ready = false;    // all of its pods are ready
+  WallTime since{};      // if not: since when. Of its longest unready pod, where the release may be the cause
+  bool failed = false;   // its pods keep crashing, or its rollout passed its own deadline
+  bool moving = false;   // unready because of a lost node
+  bool updated = true;   // all of its pods have its template
+  bool changed = false;  // unready since somebody changed it, or since before the release
+  WallTime given_since{};
+  Duration unready_before{0};  // earlier unready times of the same pod: one that crashes is ready for moments
+  Obstacle obstacle = Obstacle::kNone;
+  bool idle = false;           // no ready pod has the images of `runs`
+  bool arrived = false;        // it has been ready with `given`
+  bool was_ready = true;       // when it got `given`
+  bool crashing = false;       // a container restarted within failAfter
+  WallTime progressed{};       // when one more pod last became ready with `given`
+  WallTime joined{};           // when it entered the wave
+  bool shares_values = false;  // with others of its namespace, by the ConfigMap: they move together
+  bool owner_writes = false;   // its images, instead of the operator
+  bool proven_images = false;  // all that it uses of `runs` are also in a release that has rolled out
+
+  bool ReadyWith(const std::string& release) const { return runs == release && ready && updated; }
 };
 
 enum class State {
@@ -72,10 +90,28 @@ enum class State {
 };
 std::string_view ToString(State state);  // as status.state has it
 std::optional<State> ParseState(std::string_view text);
+// The attempt is over, and nothing changes that but an abort.
+bool IsFinal(State state);
+// It was aborted or rolled back.
+bool IsWithdrawn(State state);
 
 enum class WaveState { kWaiting, kEmpty, kUpdating, kSoaking, kDone, kBroken };
 std::string_view ToString(WaveState state);
 std::optional<WaveState> ParseWaveState(std::string_view text);
+
+enum class Standing { kFailed, kBlocking, kLeftOut };
+std::string_view ToString(Standing standing);
+std::optional<Standing> ParseStanding(std::string_view text);
+
+// Of each list of workloads in a Release's status, as the CRD has it.
+inline constexpr std::size_t kMaxNamedWorkloads = 1000;
+
+// An entry of status.waves[].workloads.
+struct NamedWorkload {
+  Standing standing = Standing::kBlocking;
+  std::string reason, runs;
+  bool operator==(const NamedWorkload&) const = default;
+};
 
 struct WaveProgress {
   std::string name;
@@ -84,6 +120,9 @@ struct WaveProgress {
   int updated = 0, total = 0;
   std::vector<std::string> excused{};  // workloads that are unready for other reasons, see Follower
   GatedSoak gated{};
+  std::optional<WallTime> soak_started{};
+  std::map<std::string, NamedWorkload> workloads{};  // by "namespace/name", or "namespace/*"
+  int unnamed = 0;
   bool operator==(const WaveProgress&) const = default;
 };
 
@@ -91,7 +130,8 @@ struct Progress {
   State state = State::kPending;
   int attempt = 0;  // that the state is of; 0: there is no status yet
   std::vector<WaveProgress> waves;
-  std::string message;  // what it waits for, or why it is where it is
+  std::string message;              // what it waits for, or why it is where it is
+  std::optional<WallTime> since{};  // when it entered the state
   bool operator==(const Progress&) const = default;
 };
 
@@ -102,6 +142,7 @@ struct Candidate {
   int attempt = 1;
   Progress before;                    // its status
   std::vector<GateAnswer> answers{};  // those that the status may not have yet
+  std::optional<api::Urgency> urgent{};
 };
 
 // A gate that is to be asked now.
@@ -115,6 +156,7 @@ struct ChannelPlan {
   std::map<kube::ObjectKey, std::string>
       give;  // the release that each workload is to run; "" for none: what is there stays
   std::map<std::string, Progress> releases;  // by name
+  std::vector<std::string> due;              // by wave: what a new workload gets; "" for nothing
   std::vector<Question> ask;
   std::string back_to;                 // the release to go back to while another is on its way; "" for none
   std::optional<Duration> look_again;  // when time alone changes the plan

@@ -33,7 +33,9 @@ constexpr std::size_t kMaxReleaseImages = 50;
 constexpr std::size_t kMaxCa = 64 * 1024;
 constexpr std::size_t kMaxWaveSelector = 64 * 1024;
 constexpr std::size_t kMaxApprovalEnvelope = 128 * 1024;
-constexpr std::int64_t kMaxUnavailable = 10'000;
+constexpr std::int64_t kMaxAmount = 10'000;
+constexpr std::size_t kMaxWindows = 20;
+constexpr std::size_t kMaxRolloutStatus = 2 * 1024 * 1024;  // above what etcd stores: a status is never dropped
 constexpr std::int64_t kMaxAttempt = 1'000;
 
 const std::initializer_list<std::pair<std::string_view, Happening>> kHappenings{
@@ -230,21 +232,77 @@ void ReadRecipient(const Field& at, SpecReader& reader, std::vector<Recipient>& 
   all.push_back(std::move(one));
 }
 
+// `least` is also the default.
+Amount ReadAmount(const Field& at, int least, SpecReader& reader) {
+  static const re2::RE2 pattern("(100|[1-9]?[0-9])%");
+  const auto text = at.value.AsString();
+  if (!text) return static_cast<int>(reader.Int(at, least, kMaxAmount, least));
+  int percent = 0;
+  if (re2::RE2::FullMatch({text->data(), text->size()}, pattern, &percent) && percent >= least) return {percent, true};
+  reader.Refuse(at, fmt::format("{} is invalid: give a number, or a percentage from {}% to 100%",
+                                SpecReader::Shown(at.value), least));
+  return least;
+}
+
+std::chrono::minutes ReadTimeOfDay(const Field& at, SpecReader& reader) {
+  static const re2::RE2 pattern("([01][0-9]|2[0-3]):([0-5][0-9])");
+  int hours = 0, minutes = 0;
+  if (!re2::RE2::FullMatch(std::string(at.value.Str()), pattern, &hours, &minutes))
+    reader.Refuse(at, "must be a time of day in quotes, like \"22:00\"");
+  return std::chrono::hours(hours) + std::chrono::minutes(minutes);
+}
+
+std::vector<Window> ReadWindows(const Field& list, SpecReader& reader) {
+  // The name becomes a path below the time zone database.
+  static const re2::RE2 pattern("[A-Z][A-Za-z0-9_+-]{0,20}(/[A-Za-z0-9_+-]{1,20}){0,2}");
+  const TextRule zone{[](std::string_view text) { return FullMatch(text, pattern); }, "a time zone like Europe/Paris"};
+  std::vector<Window> windows;
+  reader.List(list, 0, kMaxWindows, "an object with start, end and timeZone", [&](const Field& at) {
+    if (!reader.Object(at, Need::kRequired)) return;
+    Window& window = windows.emplace_back();
+    reader.List(at["days"], 0, 7, "a day like Mon", [&](const Field& day) {
+      window.days.push_back(reader.OneOf<int>(
+          day, {{"Mon", 0}, {"Tue", 1}, {"Wed", 2}, {"Thu", 3}, {"Fri", 4}, {"Sat", 5}, {"Sun", 6}}, 0));
+    });
+    window.start = ReadTimeOfDay(at["start"], reader);
+    window.end = ReadTimeOfDay(at["end"], reader);
+    window.time_zone = reader.Text(at["timeZone"], zone, Need::kRequired);
+  });
+  return windows;
+}
+
+std::optional<kube::LabelSelector> ReadWaveSelector(const Field& at, Need need, SpecReader& reader) {
+  if (!reader.Object(at, need)) return std::nullopt;
+  const auto json = ParseJson(at.value.Minified(), {.max_bytes = kMaxWaveSelector});
+  auto read = json ? kube::LabelSelector::Of(*json) : Fail(Error(json.error()));
+  if (read) return *std::move(read);
+  reader.Refuse(at, read.error().message);
+  return std::nullopt;
+}
+
+std::optional<Urgency> ReadUrgency(const Field& at, SpecReader& reader) {
+  if (!reader.Object(at, Need::kOptional)) return std::nullopt;
+  const TextRule reason{[](std::string_view text) { return !text.empty() && CountCharacters(text) <= 200; },
+                        "why the release is urgent, in at most 200 characters"};
+  return Urgency{reader.Text(at["reason"], reason, Need::kRequired), reader.Time(at["soak"], Urgency().soak),
+                 reader.Bool(at["ignoreWindows"], false)};
+}
+
 void ReadWave(const Field& at, SpecReader& reader, std::vector<Wave>& all) {
   if (!reader.Object(at, Need::kRequired)) return;
   Wave wave;
   wave.name = reader.Text(at["name"], kLabelValueRule, Need::kRequired);
   wave.soak = reader.Time(at["soak"], wave.soak);
-  wave.max_unavailable = static_cast<int>(reader.Int(at["maxUnavailable"], 1, kMaxUnavailable, 1));
+  wave.max_unavailable = ReadAmount(at["maxUnavailable"], 1, reader);
   wave.fail_after = reader.Time(at["failAfter"], wave.fail_after);
   reader.List(at["gates"], 0, kMaxGates, "an object with name and prometheus",
               [&](const Field& one) { ReadGate(one, reader, wave.gates); });
-  const Field selector = at["selector"];
-  if (!reader.Object(selector, Need::kRequired)) return;
-  const auto json = ParseJson(selector.value.Minified(), {.max_bytes = kMaxWaveSelector});
-  auto read = json ? kube::LabelSelector::Of(*json) : Fail(Error(json.error()));
-  if (!read) return reader.Refuse(selector, read.error().message);
-  wave.selector = *std::move(read);
+  wave.max_failures = ReadAmount(at["maxFailures"], 0, reader);
+  wave.allow_no_pods = reader.Bool(at["allowNoPods"], false);
+  wave.windows = ReadWindows(at["windows"], reader);
+  wave.namespace_selector = ReadWaveSelector(at["namespaceSelector"], Need::kOptional, reader);
+  const Need need = wave.namespace_selector ? Need::kOptional : Need::kRequired;
+  wave.selector = ReadWaveSelector(at["selector"], need, reader).value_or(kube::LabelSelector());
   RefuseTwice(all, wave.name, at, reader);
   all.push_back(std::move(wave));
 }
@@ -272,6 +330,12 @@ bool Signatory::SignsFor(std::string_view repository) const {
                              [&](const std::string& pattern) { return SegmentsMatch(pattern, repository); });
 }
 
+std::optional<std::size_t> Airlock::WaveOf(const kube::Labels& of_namespace, const kube::Labels& of_workload) const {
+  for (std::size_t i = 0; i < waves.size(); ++i)
+    if (waves[i].SelectsNamespace(of_namespace) && waves[i].selector.Matches(of_workload)) return i;
+  return std::nullopt;
+}
+
 Result<Airlock> DecodeAirlock(kube::View object) {
   auto meta = kube::DecodeMeta(object);
   if (!meta) return Fail(std::move(meta).error().While("decode Airlock"));
@@ -290,17 +354,23 @@ Result<Airlock> DecodeAirlock(kube::View object) {
     ReadApprovals(spec["approvals"], reader, airlock);
     reader.List(spec["waves"], 1, kMaxWaves, "an object with name and selector",
                 [&](const Field& one) { ReadWave(one, reader, airlock.waves); });
+    const std::vector<Window> windows = ReadWindows(spec["windows"], reader);
+    for (Wave& wave : airlock.waves)
+      if (wave.windows.empty()) wave.windows = windows;
+    if (const Field retention = spec["retention"]; reader.Object(retention, Need::kOptional))
+      airlock.keep_releases = static_cast<int>(reader.Int(retention["keep"], 1, kMaxAmount, kMaxAmount));
     airlock.services_ca = reader.Text(spec["ca"], kCaRule, Need::kOptional);
     reader.List(spec["notify"], 0, kMaxRecipients, "an object with name, address and events",
                 [&](const Field& one) { ReadRecipient(one, reader, airlock.recipients); });
     // What the server keeps of it has one order of members, whoever wrote them in which.
     if (auto json = ParseJson(spec.value.Minified())) {
       json->erase("notify");
+      json->erase("retention");
       airlock.rules_digest = crypto::Sha256Hex(json->dump());
     }
   }
   airlock.invalid = std::move(reader).TakeProblem();
-  airlock.status_json = StatusText(object["status"]);
+  airlock.status_json = StatusText(object["status"], kMaxRolloutStatus);
   return airlock;
 }
 
@@ -323,6 +393,7 @@ Result<Release> DecodeRelease(kube::View object) {
     release.version = reader.Text(spec["version"], kVersionRule, Need::kRequired);
     release.paused = reader.Bool(spec["paused"], false);
     release.aborted = reader.Bool(spec["aborted"], false);
+    release.urgent = ReadUrgency(spec["urgent"], reader);
     release.attempt = static_cast<int>(reader.Int(spec["attempt"], 1, kMaxAttempt, 1));
     reader.List(spec["images"], 1, kMaxReleaseImages, "an object with name and ref", [&](const Field& at) {
       if (!reader.Object(at, Need::kRequired)) return;
@@ -336,8 +407,15 @@ Result<Release> DecodeRelease(kube::View object) {
   }
   release.invalid = std::move(reader).TakeProblem();
   const kube::View status = object["status"];
-  release.status_json = StatusText(status);
-  if (status["uid"].Str() == release.meta.uid) release.released_into = status["region"].Str();
+  release.status_json = StatusText(status, kMaxRolloutStatus);
+  release.state_since = release.meta.created;
+  if (status["uid"].Str() != release.meta.uid) return release;
+  release.released_into = status["region"].Str();
+  release.state = KnownText(status["state"]);
+  release.state_since = ParseTime(status["since"].Str()).value_or(release.meta.created);
+  status["waves"].ForEachElement([&](kube::View wave) {
+    if (wave["state"].Str("Waiting") != "Waiting") release.started_waves.push_back(KnownText(wave["name"]));
+  });
   return release;
 }
 
@@ -349,7 +427,8 @@ Result<ReleaseApproval> DecodeReleaseApproval(kube::View object) {
   SpecReader reader;
   const Field spec{object["spec"], "spec"};
   if (reader.Object(spec, Need::kRequired)) {
-    approval.release = reader.Text(spec["release"], kObjectNameRule, Need::kRequired);
+    approval.restores = reader.Text(spec["restores"], kObjectNameRule, Need::kOptional);
+    if (approval.restores.empty()) approval.release = reader.Text(spec["release"], kObjectNameRule, Need::kRequired);
     if (const Field at = spec["envelope"]; reader.Object(at, Need::kRequired)) {
       auto envelope = crypto::DecodeDsse(at.value.Minified(), kMaxApprovalEnvelope);
       if (envelope)

@@ -65,13 +65,35 @@ struct Recipient {
   NotificationFormat format = NotificationFormat::kJsonThenChat;
 };
 
+// A number, or a percentage of a total that is known later.
+struct Amount {
+  Amount(int number = 0, bool is_percent = false) : value(number), percent(is_percent) {}
+  int Of(int total) const { return percent ? value * total / 100 : value; }  // rounded down
+  int value;
+  bool percent;
+};
+
+// A maintenance window, in the wall-clock time of its zone.
+struct Window {
+  std::vector<int> days;                  // on which it opens, Monday is 0; empty for all
+  std::chrono::minutes start{0}, end{0};  // after midnight; an end that is not after the start is on the next day
+  std::string time_zone;                  // "Europe/Paris"
+};
+
 struct Wave {
   std::string name;
-  kube::LabelSelector selector;  // of TenantWorkloads' labels
+  kube::LabelSelector selector;  // of workloads' labels
   Duration soak{0};
-  int max_unavailable = 1;
+  Amount max_unavailable = 1;  // workloads
   Duration fail_after = std::chrono::minutes(10);
   std::vector<Gate> gates;
+  std::optional<kube::LabelSelector> namespace_selector;
+  Amount max_failures = 0;  // namespaces
+  bool allow_no_pods = false;
+  std::vector<Window> windows;  // its own, or else the airlock's; empty: always open
+  bool SelectsNamespace(const kube::Labels& labels) const {
+    return !namespace_selector || namespace_selector->Matches(labels);
+  }
 };
 
 struct Airlock {
@@ -86,12 +108,15 @@ struct Airlock {
   std::vector<Wave> waves;
   std::string services_ca;  // PEM, for gates and recipients; "" for the system's
   std::vector<Recipient> recipients;
-  // SHA-256 in hex of all that an approver relies on: the whole spec, but for who is notified. An approval names it, so
-  // that a change of the rules asks anew.
+  std::optional<int> keep_releases;  // spec.retention.keep
+  // SHA-256 in hex of all that an approver relies on: the whole spec, but for notify and retention. An approval names
+  // it, so that a change of the rules asks anew.
   std::string rules_digest;
   std::string invalid;      // as in SovereignRegion; such an airlock lets nothing new in
   std::string status_json;  // status as it stands, compact; "" for none
   bool Usable() const { return invalid.empty(); }
+  // The index of the first wave that selects a workload.
+  std::optional<std::size_t> WaveOf(const kube::Labels& of_namespace, const kube::Labels& of_workload) const;
 };
 Result<Airlock> DecodeAirlock(kube::View object);
 
@@ -100,6 +125,13 @@ struct ReleaseImage {
   std::string repository;
   std::string digest;  // "sha256:<64 hex>"
   std::string ref() const { return repository + "@" + digest; }
+};
+
+// spec.urgent of a Release. Approvers sign all of it.
+struct Urgency {
+  std::string reason;
+  Duration soak = std::chrono::minutes(10);  // the longest of any wave
+  bool ignore_windows = false;
 };
 
 struct Release {
@@ -114,6 +146,11 @@ struct Release {
   // The region that lets its images in, by a status that was written for this very object; "" for none. A copy that
   // brings another's status along is let in nowhere.
   std::string released_into;
+  // Of that same status, for those who do not parse it: admission and metrics.
+  std::string state;
+  WallTime state_since{};
+  std::vector<std::string> started_waves;
+  std::optional<Urgency> urgent;
   std::string status_json;
   bool Usable() const { return invalid.empty(); }
 };
@@ -122,6 +159,7 @@ Result<Release> DecodeRelease(kube::View object);
 struct ReleaseApproval {
   kube::Meta meta;
   std::string release;
+  std::string restores;           // instead of a release: the airlock whose channels it restores
   crypto::DsseEnvelope envelope;  // decoded, not verified
   std::string invalid;
   bool Usable() const { return invalid.empty(); }

@@ -122,6 +122,17 @@ std::string Declared(kube::View metadata, kube::View applied) {
   return text;
 }
 
+std::shared_ptr<const Subscription> ReadSubscription(kube::View metadata) {
+  const kube::View labels = metadata["labels"];
+  if (labels[kChannelLabel].Str().empty()) return nullptr;
+  Subscription read{.channel = KnownText(labels[kChannelLabel]),
+                    .airlock = KnownText(labels[kAirlockLabel]),
+                    .owner_writes = labels[kImageWriterLabel].Str() == "owner",
+                    .of_helm = metadata["annotations"]["meta.helm.sh/release-name"].exists()};
+  labels.ForEachMember([&](std::string_view key, kube::View value) { read.labels.emplace(key, value.Str()); });
+  return std::make_shared<const Subscription>(std::move(read));
+}
+
 }  // namespace
 
 Result<Child> DecodeChild(ChildKind kind, kube::View object) {
@@ -144,15 +155,25 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   child.sets_node_name = !KnownText(pod_spec["nodeName"]).empty();
   child.image_digests = ReadImageDigests(pod_spec);
   const kube::View labels = metadata["labels"];
-  if (!child.controller_is_workload && !adopt && !labels[kWorkloadLabel]) return child;
+  const bool selects =
+      kind == ChildKind::kDeployment || kind == ChildKind::kStatefulSet || kind == ChildKind::kDaemonSet;
+  if (selects && !child.controller_is_workload) child.subscription = ReadSubscription(metadata);
+  if (!child.controller_is_workload && !adopt && !labels[kWorkloadLabel] && !child.subscription) {
+    // A Job that has ended needs its images no more.
+    if (kind == ChildKind::kJob && !child.image_digests.empty()) ReadConditions(kind, object["status"], child);
+    return child;
+  }
+
+  if (child.subscription || !child.image_digests.empty()) {
+    child.containers = ReadContainerImages(pod_spec);
+    child.template_hash = std::hash<std::string>()(TemplateOf(kind, spec).Minified());
+  }
 
   child.labelled = labels[kWorkloadLabel].Str() == child.meta.key.name && labels[kManagedByLabel].Str() == "rempart";
   child.digest = DigestOfGoverned(object);
   const kube::View applied = AppliedByUs(metadata);
   if (const std::string declared = Declared(metadata, applied); !declared.empty())
     child.digest = DigestOf(child.digest + "\n" + declared);
-  const bool selects =
-      kind == ChildKind::kDeployment || kind == ChildKind::kStatefulSet || kind == ChildKind::kDaemonSet;
   if (selects && !IsDefault(spec["selector"], child.meta.key.name)) child.selector = spec["selector"].Minified();
   child.wanted = spec["replicas"] ? Count(spec["replicas"]) : 1;
   child.wanted_by_us = applied["f:spec"]["f:replicas"].exists();
@@ -164,8 +185,8 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   ReadCounts(kind, status, child);
   ReadConditions(kind, status, child);
   const kube::View strategy = spec["updateStrategy"];
-  if (kind == ChildKind::kStatefulSet && spec["podManagementPolicy"].Str() != "Parallel" &&
-      strategy["type"].Str() != "OnDelete" && strategy["rollingUpdate"]["partition"].Int() == 0)
+  child.manual_update = strategy["type"].Str() == "OnDelete" || strategy["rollingUpdate"]["partition"].Int() != 0;
+  if (kind == ChildKind::kStatefulSet && spec["podManagementPolicy"].Str() != "Parallel" && !child.manual_update)
     child.revision = KnownText(status["updateRevision"]);
   return child;
 }

@@ -23,8 +23,9 @@ const kube::Resource& ResourceOf(GateKind kind);
 struct GateObject {
   kube::Meta meta;
   GateKind kind = GateKind::kParameters;
-  std::string region;  // by its name
-  std::string digest;  // DigestOfGoverned
+  std::string region;      // by its name
+  std::string digest;      // DigestOfGoverned
+  bool has_waves = false;  // parameters: spec.restricted is stored, which an outdated CRD prunes
 };
 
 // "<region>.<gate>.rempart.dev", of a policy and its binding.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "operator/api/decoded_text.h"
@@ -82,6 +83,22 @@ std::vector<std::string> ReadUnreadyDigests(kube::View pod) {
         !digest.empty() && (!any_unready || suspects.contains(one.container)))
       digests.emplace_back(digest);
   return digests;
+}
+
+std::vector<ImageRestarts> ReadRestarts(kube::View pod) {
+  std::map<std::string_view, std::int32_t> counts;
+  for (const char* list : {"containerStatuses", "initContainerStatuses"}) {
+    pod["status"][list].ForEachElement([&](kube::View container) {
+      if (const auto count = container["restartCount"].Int(); count > 0)
+        counts[container["name"].Str()] = static_cast<std::int32_t>(count);
+    });
+  }
+  std::vector<ImageRestarts> restarts;
+  if (counts.empty()) return restarts;
+  for (const ContainerImage& one : ReadContainerImages(pod["spec"]))
+    if (const auto it = counts.find(one.container); it != counts.end() && !ImageDigest(one.image).empty())
+      restarts.push_back({std::string(ImageDigest(one.image)), it->second});
+  return restarts;
 }
 
 }  // namespace rempart::api

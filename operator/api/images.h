@@ -1,6 +1,7 @@
 // The images that a pod or a pod template names. Pure; any thread.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,5 +30,12 @@ std::vector<std::string> ReadImageDigests(kube::View pod_spec);
 // The digests that may be why a pod is not ready. Not those of containers that wait for a volume, a Secret or another
 // container: their image has not run yet.
 std::vector<std::string> ReadUnreadyDigests(kube::View pod);
+
+struct ImageRestarts {
+  std::string digest;
+  std::int32_t count = 0;
+};
+// Of each container with a digest that has restarted.
+std::vector<ImageRestarts> ReadRestarts(kube::View pod);
 
 }  // namespace rempart::api

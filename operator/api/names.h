@@ -30,6 +30,7 @@ inline constexpr kube::Resource kAdmissionPolicyBindings{"admissionregistration.
                                                          "ValidatingAdmissionPolicyBinding", false};
 inline constexpr kube::Resource kNodes{"", "v1", "nodes", "Node", false};
 inline constexpr kube::Resource kPods{"", "v1", "pods", "Pod", true};
+inline constexpr kube::Resource kConfigMaps{"", "v1", "configmaps", "ConfigMap", true};
 inline constexpr kube::Resource kNamespaces{"", "v1", "namespaces", "Namespace", false};
 inline constexpr kube::Resource kNetworkPolicies{"networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy", true};
 inline constexpr kube::Resource kDeployments{"apps", "v1", "deployments", "Deployment", true};
@@ -66,6 +67,11 @@ inline constexpr std::string_view kManagedByLabel = "app.kubernetes.io/managed-b
 inline constexpr std::string_view kAdoptAnnotation = "rempart.dev/adopt";  // "true" on an object that may be taken over
 // On a child: the Release whose images its pods run.
 inline constexpr std::string_view kReleaseAnnotation = "rempart.dev/release";
+// Labels of a plain Deployment, StatefulSet or DaemonSet that follows a channel. Only the first is required.
+inline constexpr std::string_view kChannelLabel = "rempart.dev/channel";
+inline constexpr std::string_view kAirlockLabel = "rempart.dev/airlock";
+inline constexpr std::string_view kImageWriterLabel = "rempart.dev/image-writer";  // "owner": not the operator
+inline constexpr std::string_view kImagesConfigMap = "rempart-images";  // the images that are due in its namespace
 // On a namespace: which labels of Pod Security the operator set, so that it knows its own from others'.
 inline constexpr std::string_view kPodSecurityAnnotation = "rempart.dev/pod-security";
 inline constexpr std::string_view kDefaultDenyName = "rempart-default-deny";  // a NetworkPolicy in each namespace

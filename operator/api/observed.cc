@@ -55,6 +55,20 @@ void ReadSpread(kube::View object, Pod& pod) {
   });
 }
 
+// A Deployment names its ReplicaSets after itself and the hash of their template.
+std::string OwnerOfPod(kube::View metadata) {
+  std::string owner;
+  metadata["ownerReferences"].ForEachElement([&](kube::View reference) {
+    if (!reference["controller"].Bool()) return;
+    const std::string_view kind = reference["kind"].Str();
+    const std::string name = KnownText(reference["name"]);
+    if (kind == "ReplicaSet") owner = "deployment/" + name.substr(0, name.rfind('-'));
+    if (kind == "StatefulSet") owner = "statefulset/" + name;
+    if (kind == "DaemonSet") owner = "daemonset/" + name;
+  });
+  return owner;
+}
+
 }  // namespace
 
 bool IsLocationLabel(std::string_view key) {
@@ -117,7 +131,8 @@ Result<Node> DecodeNode(kube::View object) {
 
 Result<Pod> DecodePod(kube::View object) {
   const bool selects = !KnownText(object["spec"]["nodeSelector"][kNodeRegionLabel]).empty();
-  if (!selects && KnownText(object["metadata"]["labels"][kWorkloadLabel]).empty())
+  if (!selects && KnownText(object["metadata"]["labels"][kWorkloadLabel]).empty() &&
+      ReadImageDigests(object["spec"]).empty())
     return Fail(Error::NotFound("the pod is of no region"));
   return DecodeAnyPod(object);
 }
@@ -155,8 +170,14 @@ Result<Pod> DecodeAnyPod(kube::View object) {
       pod.waits_for_spread = condition["message"].Str().contains("topology spread constraints");
     }
   });
-  if (pod.workload.empty()) return pod;
-  ReadSpread(object, pod);
+  pod.image_digests = ReadImageDigests(spec);
+  if (pod.workload.empty() && pod.image_digests.empty()) return pod;
+  if (!pod.workload.empty()) ReadSpread(object, pod);
+  if (!pod.image_digests.empty()) {
+    pod.restarts = ReadRestarts(object);
+    pod.owner = OwnerOfPod(object["metadata"]);
+    if (!pod.ready) pod.unready_digests = ReadUnreadyDigests(object);
+  }
   pod.revision = KnownText(object["metadata"]["labels"]["controller-revision-hash"]);
   for (const char* list : {"containerStatuses", "initContainerStatuses"}) {
     status[list].ForEachElement([&](kube::View container) {

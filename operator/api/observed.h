@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,7 +67,8 @@ Result<Node> DecodeNode(kube::View object);
 inline constexpr std::string_view kUncountedLabel = "rempart.dev/uncounted";
 
 // Kept for pods that a region holds: their nodeSelector names a region (immutable, so a tenant cannot hide a pod by
-// relabelling it), or they carry our workload label. Others are kNotFound: the store leaves them out.
+// relabelling it), or they carry our workload label. Also for pods with an image digest, which may be a release's.
+// Others are kNotFound: the store leaves them out.
 struct Pod {
   kube::Meta meta;
   std::string node;          // spec.nodeName; "" while it waits
@@ -85,7 +87,8 @@ struct Pod {
   std::int64_t grace_seconds = 30;
   std::string waiting;  // PodScheduled=False: its message, cut at 256; else ""
   WallTime ends_by{};   // while it is being deleted: when its grace is over
-  // Of a workload's pod alone. The revision of its StatefulSet or DaemonSet that it was made of; "" for none.
+  // Of a workload's pod, or one with digests. The revision of its StatefulSet or DaemonSet that it was made of; "" for
+  // none.
   std::string revision;
   bool failing = false;           // a container crashes, or cannot be started
   bool uncounted = false;         // it has kUncountedLabel
@@ -93,8 +96,13 @@ struct Pod {
   std::int32_t min_zones = 0;     // minDomains of its constraint that leaves out uncounted pods; 0 without one
   std::size_t lot = 0;            // with min_zones: the same for pods of one controller
   WallTime unready_since{};       // where it is not `ready`
+  // Of a pod with image digests alone.
+  std::vector<std::string> image_digests;    // sorted
+  std::vector<std::string> unready_digests;  // see ReadUnreadyDigests
+  std::string owner;                         // "deployment/web", "statefulset/db", "daemonset/log"; "" for any other
+  std::vector<ImageRestarts> restarts;
 };
-Result<Pod> DecodePod(kube::View object);     // kNotFound for one that is of no region
+Result<Pod> DecodePod(kube::View object);     // kNotFound for one that is not kept
 Result<Pod> DecodeAnyPod(kube::View object);  // also of one without selector or labels
 
 // The region that the pod is held to, "" for none: what its nodeSelector names; else what its label says, provided that
@@ -112,9 +120,18 @@ struct Namespace {
 };
 Result<Namespace> DecodeNamespace(kube::View object);
 
+// What a plain Deployment, StatefulSet or DaemonSet with kChannelLabel asks for.
+struct Subscription {
+  std::string channel;
+  std::string airlock;        // "" for the one that has its images
+  bool owner_writes = false;  // kImageWriterLabel
+  bool of_helm = false;       // Helm installed it
+  kube::Labels labels;        // for the waves' selectors
+};
+
 // A Deployment, StatefulSet, DaemonSet, Job or CronJob, whoever made it: any might stand in a workload's way. Digest
 // and status are read only where there is a sign of us: it is controlled by a TenantWorkload, or carries our workload
-// label or adopt annotation. Where its pods may go is read of all: signs can be taken off by hand.
+// label, channel label or adopt annotation. Where its pods may go is read of all: signs can be taken off by hand.
 struct Child {
   kube::Meta meta;
   ChildKind kind = ChildKind::kDeployment;
@@ -149,11 +166,16 @@ struct Child {
   bool past_deadline = false;
   // StatefulSet that brings its template to one pod after the other: the revision of that; else "".
   std::string revision;
-  bool started = false;                    // Job: its controller has looked at it
-  bool complete = false;                   // Job: Complete=True
-  bool suspended = false;                  // Job, CronJob
-  bool paused = false;                     // Deployment: its rollout is held
-  std::vector<std::string> image_digests;  // of its template, sorted; read of all objects
+  bool started = false;                              // Job: its controller has looked at it
+  bool complete = false;                             // Job: Complete=True
+  bool suspended = false;                            // Job, CronJob
+  bool paused = false;                               // Deployment: its rollout is held
+  std::vector<std::string> image_digests;            // of its template, sorted; read of all objects
+  std::shared_ptr<const Subscription> subscription;  // null for none, and for a TenantWorkload's child
+  // Only with a subscription or image digests.
+  std::vector<ContainerImage> containers;
+  std::size_t template_hash = 0;
+  bool manual_update = false;  // OnDelete or a partition: its controller does not replace all pods
 };
 Result<Child> DecodeChild(ChildKind kind, kube::View object);
 

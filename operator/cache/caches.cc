@@ -1,6 +1,7 @@
 #include "operator/cache/caches.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "operator/cache/watches.h"
@@ -32,6 +33,13 @@ Caches::Caches()
     children[static_cast<std::size_t>(k)] =
         std::make_unique<kube::Store<api::Child>>(std::string(api::ResourceOf(kind).plural),
                                                   [kind](kube::View object) { return api::DecodeChild(kind, object); });
+    child_by_image_ = Children(kind).AddIndex([](const api::Child& child, const auto& emit) {
+      if (child.kind == api::ChildKind::kJob && (child.complete || !child.failure.empty())) return;
+      for (const std::string& digest : child.image_digests) emit(digest);
+    });
+    child_subscribed_ = Children(kind).AddIndex([](const api::Child& child, const auto& emit) {
+      if (child.subscription) emit("");
+    });
   }
   for (int k = 0; k < api::kGateKinds; ++k) {
     const auto kind = static_cast<api::GateKind>(k);
@@ -55,7 +63,14 @@ Caches::Caches()
     if (!n.region_label.empty()) emit(n.region_label);
   });
   pod_by_node_ = pods.AddIndex([](const api::Pod& p, const auto& emit) {
-    if (!p.node.empty()) emit(p.node);
+    if (!p.node.empty() && (!p.region.empty() || !p.workload.empty())) emit(p.node);
+  });
+  pod_by_owner_ = pods.AddIndex([](const api::Pod& p, const auto& emit) {
+    if (!p.owner.empty()) emit(p.meta.key.ns + "/" + p.owner);
+  });
+  pod_by_image_ = pods.AddIndex([](const api::Pod& p, const auto& emit) {
+    if (p.ended()) return;
+    for (const std::string& digest : p.image_digests) emit(digest);
   });
   pod_by_workload_ = pods.AddIndex([](const api::Pod& p, const auto& emit) {
     if (!p.workload.empty()) emit(p.meta.key.ns + "/" + p.workload);
@@ -143,6 +158,21 @@ bool Caches::AnyNodeWithLabel(const std::string& region) const { return nodes.An
 std::vector<PodPtr> Caches::PodsOnNode(const std::string& node) const { return pods.ByIndex(pod_by_node_, node); }
 std::vector<PodPtr> Caches::PodsOfWorkload(const kube::ObjectKey& key) const {
   return pods.ByIndex(pod_by_workload_, key.ToString());
+}
+std::vector<PodPtr> Caches::PodsOfOwner(const kube::ObjectKey& owner) const {
+  return pods.ByIndex(pod_by_owner_, owner.ToString());
+}
+std::vector<PodPtr> Caches::PodsWithImage(const std::string& digest) const {
+  return pods.ByIndex(pod_by_image_, digest);
+}
+std::vector<ChildPtr> Caches::ChildrenWithImage(const std::string& digest) const {
+  return ChildrenByIndex(child_by_image_, digest);
+}
+std::vector<ChildPtr> Caches::Subscribers() const { return ChildrenByIndex(child_subscribed_, ""); }
+std::vector<ChildPtr> Caches::ChildrenByIndex(int index, std::string_view value) const {
+  std::vector<ChildPtr> all;
+  for (const auto& store : children) std::ranges::move(store->ByIndex(index, value), std::back_inserter(all));
+  return all;
 }
 std::vector<PodPtr> Caches::PodsOfRegion(const std::string& region) const {
   auto found = pods.ByIndex(pod_by_region_, region);

@@ -91,6 +91,13 @@ class Caches {
   bool AnyNodeWithLabel(const std::string& region) const;
   std::vector<PodPtr> PodsOnNode(const std::string& node) const;
   std::vector<PodPtr> PodsOfWorkload(const kube::ObjectKey& key) const;
+  // `owner`: as api::Pod has it. Only pods with image digests.
+  std::vector<PodPtr> PodsOfOwner(const kube::ObjectKey& owner) const;
+  // Those that run this image digest, or may yet: no pod that has ended, no Job that has.
+  std::vector<PodPtr> PodsWithImage(const std::string& digest) const;
+  std::vector<ChildPtr> ChildrenWithImage(const std::string& digest) const;
+  // Plain workloads that follow a channel.
+  std::vector<ChildPtr> Subscribers() const;
   // Those that the region holds, see HeldTo, and that have not ended.
   std::vector<PodPtr> PodsOfRegion(const std::string& region) const;
   // The region that the pod is held to, "" for none, see api::HeldTo.
@@ -107,8 +114,11 @@ class Caches {
   bool mutation_served() const { return mutation_served_; }
 
  private:
+  std::vector<ChildPtr> ChildrenByIndex(int index, std::string_view value) const;
+
   int workload_by_region_, workload_without_region_, node_by_region_, pod_by_node_, pod_by_workload_, pod_by_region_,
-      pod_by_region_label_, attestation_by_node_;
+      pod_by_region_label_, attestation_by_node_, pod_by_owner_, pod_by_image_;
+  int child_by_image_ = 0, child_subscribed_ = 0;  // the same in the store of each kind
   std::array<int, api::kGateKinds> gate_by_region_{};
   std::atomic<bool> mutation_served_ = false;
 };

@@ -42,7 +42,9 @@ std::string Upper(std::string_view text) {
 }
 
 std::vector<rules::Rule> RulesOf(const api::SovereignRegion& region, const RegionPlaces& places) {
-  auto all = rules::RulesOf(region, ContextOf(region, places, {{kOperator}, ""}).rules);
+  rules::RuleContext context = ContextOf(region, places, {{kOperator}, ""}).rules;
+  context.staged_releases = true;
+  auto all = rules::RulesOf(region, context);
   if (region.rules.pod_security != api::RegionRules::PodSecurity::kUnmanaged)
     all.push_back(rules::PodSecurityRule(region.rules.pod_security));
   return all;

@@ -1,4 +1,4 @@
-// `kubectl rempart release list|describe|approve|pause|resume|abort`: its arguments, and what it does with them.
+// `kubectl rempart release`: its arguments, and what it does with them.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,7 @@
 
 #include "operator/api/airlock.h"
 #include "operator/cli/command_result.h"
+#include "operator/cli/layout.h"
 #include "src/base/clock.h"
 #include "src/base/json.h"
 #include "src/base/result.h"
@@ -23,12 +24,17 @@ namespace rempart::cli {
 struct ReleaseArguments {
   std::string action;  // "list", "describe", …; "" where the command was not given
   std::string name;
-  std::string format = "table";  // of list
-  // Of approve:
+  std::string format = "table";  // of list and history
+  std::string airlock, channel;
+  std::string to;      // of rollback
+  bool watch = false;  // of describe
+  // Of approve and restore:
   std::string key, passphrase_file;
   std::string valid = "720h";
   std::string from;  // a file in the place of the cluster
-  bool dry_run = false;
+  bool dry_run = false, urgent = false;
+  std::string history;  // a file
+  std::vector<std::string> proven, keep_out;
 };
 CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments);
 
@@ -41,7 +47,15 @@ struct ReleaseSubject {
 // From a file with the three objects, as `kubectl get … -o yaml` writes them. kInvalid, naming the one that is missing.
 Result<ReleaseSubject> ReadReleaseSubject(std::string content, const std::string& file, const std::string& name);
 
+struct ReleaseObjects {
+  std::vector<api::Release> releases;
+  std::vector<api::Airlock> airlocks;
+  std::string cluster;
+};
+
 struct ReleaseWorld {
+  std::function<Result<ReleaseObjects>()> objects;
+  std::function<Result<std::vector<Json>>()> airlocks;
   std::function<Result<std::vector<Json>>()> list;  // Releases as the API server gives them
   std::function<Result<Json>(const std::string& name)> get;
   std::function<Result<ReleaseSubject>(const std::string& name)> subject;
@@ -49,6 +63,10 @@ struct ReleaseWorld {
   std::function<Status(const Json& manifest)> create;  // a ReleaseApproval
   std::function<Result<crypto::Secret>()> passphrase;
   WallTime now{};
+  // Of --watch:
+  std::function<void(const std::string& text)> show;  // in the place of what was shown before
+  std::function<WallTime()> wait;                     // for a moment; returns the time then
+  Page page;
 };
 // Exit code 1 where it could not be done, 2 where it cannot be told.
 CommandResult RunRelease(const ReleaseArguments& arguments, const ReleaseWorld& world);

@@ -30,6 +30,7 @@ constexpr Example kExamples[] = {
     {"RP-303",
      "spec:\n  containers:\n  - image: {registry}/web@{released}   # a digest that kubectl rempart release "
      "list has"},
+    {"RP-304", "kubectl rempart release list   # which waves each release has reached"},
     {"RP-401", "spec:\n  storageClassName: {class}"},
     {"RP-402", "metadata: {name: {class}}\nprovisioner: {provisioner}"},
     {"RP-403",

@@ -27,13 +27,13 @@ class GateControllers {
   // have them is used so by the operator's next start. Blocks until there is an answer; false when stopped before.
   bool AskWhatIsServed(std::stop_token stop);
 
-  // Before the watches start. `released`: digests that airlocks let into a region, sorted.
-  void AskAirlocks(std::function<std::vector<std::string>(const std::string& region)> released) {
+  // Before the watches start. `released`: where the images of a region's releases may run.
+  void AskAirlocks(std::function<api::ReleaseAdmission(const std::string& region)> released) {
     released_ = std::move(released);
     gates_.AskAirlocks(released_);
   }
   std::vector<std::string> ReleasedInto(const std::string& region) const {
-    return released_ ? released_(region) : std::vector<std::string>();
+    return released_ ? released_(region).released : std::vector<std::string>();
   }
 
   // What others need of it. All thread-safe.
@@ -46,7 +46,7 @@ class GateControllers {
   void WatchObjects(bool mutation);  // the gate's own, of the mutating kinds or of the others
 
   const cache::Services services_;
-  std::function<std::vector<std::string>(const std::string& region)> released_;
+  std::function<api::ReleaseAdmission(const std::string& region)> released_;
   OperatorIdentity identity_;
   GateProofs proofs_;
   WriteFailures failures_;

@@ -14,11 +14,13 @@ struct Wanted {
   Json object;
 };
 
-std::vector<Wanted> WantedObjects(const GateObservation& observed, const rules::PolicyContext& context) {
+std::vector<Wanted> WantedObjects(const GateObservation& observed, rules::PolicyContext context) {
+  context.rules.staged_releases = observed.releases.staged;
   std::vector<Wanted> wanted;
-  wanted.push_back(
-      {api::GateKind::kParameters, observed.region->meta.key.name,
-       rules::ParametersOf(*observed.region, observed.qualified_nodes, observed.released, observed.namespaces)});
+  wanted.push_back({api::GateKind::kParameters, observed.region->meta.key.name,
+                    rules::ParametersOf(*observed.region, observed.qualified_nodes, observed.releases.released,
+                                        observed.namespaces)});
+  rules::AddReleaseParameters(*observed.region, observed.releases, wanted.back().object);
   if (observed.mutation_served) {
     for (auto& [name, policy, binding] : rules::MutationsOf(*observed.region, context)) {
       wanted.push_back({api::GateKind::kMutation, name, std::move(policy)});
@@ -27,6 +29,7 @@ std::vector<Wanted> WantedObjects(const GateObservation& observed, const rules::
   }
   auto policies = rules::PoliciesOf(*observed.region, context);
   std::ranges::move(rules::TemplatePoliciesOf(*observed.region, context), std::back_inserter(policies));
+  std::ranges::move(rules::ReleasePoliciesOf(*observed.region, context), std::back_inserter(policies));
   if (!observed.mutation_served)
     for (const auto instead : {rules::DaemonSetPolicyOf, rules::RegistrationPolicyOf})
       if (auto policy = instead(*observed.region, context)) policies.push_back(*std::move(policy));

@@ -30,7 +30,7 @@ struct GateObservation {
   std::vector<std::string> qualified_nodes;  // names, sorted
   std::vector<GateObjectPtr> objects;        // all that carry the region's name
   bool mutation_served = false;              // by the API server
-  std::vector<std::string> released = {};    // digests that airlocks let in, sorted
+  api::ReleaseAdmission releases = {};
   std::vector<std::string> namespaces = {};  // that the region governs, sorted
 };
 

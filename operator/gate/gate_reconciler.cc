@@ -65,10 +65,14 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
   GateObservation observed{region, {}, caches_.GateOf(name), caches_.mutation_served()};
   for (const auto& node : caches_.NodesWithLabel(name)) observed.qualified_nodes.push_back(node->meta.key.name);
   std::ranges::sort(observed.qualified_nodes);
-  if (released_) observed.released = released_(name);
+  if (released_) observed.releases = released_(name);
   observed.namespaces = NamespacesOf(*region, {}, caches_.namespaces.List(), *policy_context).governed;
 
   GateMemory& memory = MemoryOf(*region);
+  // An outdated CRD prunes what RP-304 looks up, and no event tells when it is replaced.
+  const bool pruned = observed.releases.staged && region->rules.images && region->rules.images->require_release &&
+                      std::ranges::none_of(observed.objects, [](const GateObjectPtr& one) { return one->has_waves; });
+  if (pruned) memory.written.erase({api::GateKind::kParameters, name});
   const GatePlan plan = PlanGate(observed, memory, *policy_context);
   Status done;  // the first error
   bool changed = false, ended = false;
@@ -92,7 +96,7 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
   failures_.NoteGate(name, done, now);
   if (changed) wake_self_test_(name);
   if (!done) return Fail(std::move(done.error()));
-  return kube::Outcome::AwaitChange();
+  return pruned ? kube::Outcome::Requeue(std::chrono::seconds(30)) : kube::Outcome::AwaitChange();
 }
 
 Status GateReconciler::Write(const api::SovereignRegion& region, const GatePlan::Write& write, GateMemory& memory,

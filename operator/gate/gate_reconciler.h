@@ -28,8 +28,8 @@ class GateReconciler {
   GateReconciler(cache::Caches& caches, kube::Api& api, kube::EventRecorder& events, Clock& clock, Metrics& metrics,
                  OperatorIdentity& identity, GateProofs& proofs, WriteFailures& failures,
                  std::function<void(const std::string& region)> wake_self_test);
-  // Before the first Reconcile. `released`: digests that airlocks let into a region, sorted.
-  void AskAirlocks(std::function<std::vector<std::string>(const std::string& region)> released) {
+  // Before the first Reconcile. `released`: where the images of a region's releases may run.
+  void AskAirlocks(std::function<api::ReleaseAdmission(const std::string& region)> released) {
     released_ = std::move(released);
   }
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
@@ -48,7 +48,7 @@ class GateReconciler {
   GateProofs& proofs_;
   WriteFailures& failures_;
   const std::function<void(const std::string& region)> wake_self_test_;
-  std::function<std::vector<std::string>(const std::string& region)> released_;
+  std::function<api::ReleaseAdmission(const std::string& region)> released_;
   Counter restored_;
   std::mutex mutex_;
   std::unordered_map<std::string, std::pair<std::string, GateMemory>> memory_;  // by name: uid and what is remembered

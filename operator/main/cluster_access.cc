@@ -240,11 +240,11 @@ Status ApplyAttestation(kube::Api& api, const Json& manifest, const std::optiona
   return done ? Status() : Fail(std::move(done.error()));
 }
 
-Result<std::vector<Json>> ListReleases(kube::Api& api) {
+Result<std::vector<Json>> ListAsJson(kube::Api& api, const kube::Resource& resource) {
   kube::Api::Call call;
   call.method = "GET";
-  call.target = api::kReleases.Path("", "");
-  call.doing = "list releases.rempart.dev";
+  call.target = resource.Path("", "");
+  call.doing = "list " + std::string(resource.plural) + "." + std::string(resource.group);
   auto reply = api.Do(call, {});
   if (!reply) return Fail(std::move(reply.error()));
   auto list = ParseJson(reply->body, {.max_bytes = kMaxAnswer});
@@ -252,6 +252,16 @@ Result<std::vector<Json>> ListReleases(kube::Api& api) {
   const Json& items = Member(*list, "items");
   if (!items.is_array()) return Fail(Error::Invalid(call.doing + ": what came back is no list"));
   return std::vector<Json>(items.begin(), items.end());
+}
+
+Result<cli::ReleaseObjects> ListReleaseObjects(kube::Api& api) {
+  auto releases = ListAll(api, api::kReleases, api::DecodeRelease);
+  if (!releases) return Fail(std::move(releases.error()));
+  auto airlocks = ListAll(api, api::kAirlocks, api::DecodeAirlock);
+  if (!airlocks) return Fail(std::move(airlocks.error()));
+  const auto cluster = GetOne(api, api::kNamespaces, "kube-system", api::DecodeNamespace);
+  if (!cluster) return Fail(Error(cluster.error()));
+  return cli::ReleaseObjects{*std::move(releases), *std::move(airlocks), cluster->meta.uid};
 }
 
 Result<Json> GetRelease(kube::Api& api, const std::string& name) {

@@ -74,7 +74,8 @@ Result<cli::AttestSubject> SubjectOf(kube::Api& api, const std::string& node, co
 Status ApplyAttestation(kube::Api& api, const Json& manifest, const std::optional<api::NodeAttestation>& existing);
 
 // For `release`: as the API server gives them.
-Result<std::vector<Json>> ListReleases(kube::Api& api);
+Result<std::vector<Json>> ListAsJson(kube::Api& api, const kube::Resource& resource);
+Result<cli::ReleaseObjects> ListReleaseObjects(kube::Api& api);
 Result<Json> GetRelease(kube::Api& api, const std::string& name);
 Result<cli::ReleaseSubject> ReleaseSubjectOf(kube::Api& api, const std::string& name);
 Status PatchRelease(kube::Api& api, const std::string& name, const Json& merge_patch);

@@ -249,7 +249,18 @@ int main(int argc, char** argv) {
     ReleaseWorld world;
     world.now = SystemClock().Now();
     world.passphrase = [] { return AskSecret("Passphrase of the key: "); };
-    world.list = [&] { return ListReleases(cluster.api()); };
+    world.list = [&] { return ListAsJson(cluster.api(), api::kReleases); };
+    world.airlocks = [&] { return ListAsJson(cluster.api(), api::kAirlocks); };
+    world.objects = [&] { return ListReleaseObjects(cluster.api()); };
+    world.page = PageOf(STDOUT_FILENO, 0);
+    world.show = [](const std::string& text) {
+      Print({isatty(STDOUT_FILENO) != 0 ? "\x1b[H\x1b[J" + text : text + "\n"});
+    };
+    world.wait = [] {
+      SystemClock clock;
+      clock.SleepFor(std::chrono::seconds(1), {});
+      return clock.Now();
+    };
     world.get = [&](const std::string& name) { return GetRelease(cluster.api(), name); };
     world.subject = [&](const std::string& name) { return ReleaseSubjectOf(cluster.api(), name); };
     world.patch = [&](const std::string& name, const Json& patch) { return PatchRelease(cluster.api(), name, patch); };

@@ -73,7 +73,7 @@ class OperatorApp {
             services_, releases_, workloads_.wake(),
             [this](const api::Airlock& airlock) { return OpenRegistry(airlock); }, MeansOutside()) {
     caches_.AddTo(watches_);
-    gate_.AskAirlocks([this](const std::string& region) { return releases_.stores.ReleasedInto(region); });
+    gate_.AskAirlocks([this](const std::string& region) { return airlocks_.AdmissionOf(region); });
   }
 
   int Run(const std::stop_token& asked) {

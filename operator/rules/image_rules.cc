@@ -64,9 +64,51 @@ Rule ImageRule(std::string id, const Bool& holds, Sentence wrong, Sentence fix, 
           .clauses = std::move(clauses)};
 }
 
+Item RestrictionOfImage() { return Params()["spec"]["restricted"][After(It().AsText(), "@")]; }
+
+// Whether this map of api::ReleaseAdmission links the request's namespace to the image.
+Bool NamespaceIsLinked(std::string_view map) {
+  return Any(Params()["spec"][map][Request()["namespace"].AsText()].AsList(),
+             [](const Item& link) { return In(link.AsText(), RestrictionOfImage().AsList()); });
+}
+
+// An update that adds no use of the image: a workload can still be scaled, restarted and repaired.
+Bool KeepsImage() {
+  const Item spec = OldObject()["spec"];
+  const auto has_it = [](const Item& container) { return container["image"].AsText() == It().AsText(); };
+  return Request()["operation"].AsText() == "UPDATE" &&
+         (Any(spec["containers"].AsList() + spec["initContainers"].AsList() + spec["ephemeralContainers"].AsList(),
+              has_it) ||
+          Any(spec["volumes"].AsList(),
+              [](const Item& volume) { return volume["image"]["reference"].AsText() == It().AsText(); }));
+}
+
+// A tenant can write an owner reference, and can act as any service account of its own namespace.
+Bool ControllerCreatesPod() {
+  const Text user = Request()["userInfo"]["username"].AsText(), account = Literal("system:serviceaccount:");
+  return IsControllerManager() || IsClusterController() ||
+         (!IsEmpty(Object()["metadata"]["ownerReferences"].AsList()) && StartsWith(user, account) &&
+          !StartsWith(user, account + Request()["namespace"].AsText() + Literal(":")));
+}
+
+Rule ReleaseWaveRule(const Bool& exception) {
+  Rule rule = ImageRule(
+      "RP-304", !RestrictionOfImage().Present() || NamespaceIsLinked("waves") || KeepsImage() || exception,
+      {"belongs to a release whose wave has not started in this namespace, or that was aborted or rolled back",
+       "appartient à une version dont la vague n'a pas commencé dans cet espace de noms, ou qui a été retirée"},
+      {"wait for the wave, or use the image that is due here: kubectl get configmap rempart-images -o yaml",
+       "attendez la vague, ou utilisez l'image prévue ici : kubectl get configmap rempart-images -o yaml"},
+      "SecNumCloud 3.2: 12.10.c, 14.2.b");
+  rule.needs_request = true;
+  return rule;
+}
+
 }  // namespace
 
-void AddImageRules(const api::SovereignRegion& region, Table& table) {
+// ReplicaSets and Jobs that Kubernetes creates come from a template that was checked, and their pods are checked again.
+Rule ReleaseTemplateRule() { return ReleaseWaveRule(IsControllerManager() || IsClusterController()); }
+
+void AddImageRules(const api::SovereignRegion& region, const RuleContext& context, Table& table) {
   if (!region.rules.images) return;
   const auto& images = *region.rules.images;
   const Text it = It().AsText();
@@ -105,6 +147,10 @@ void AddImageRules(const api::SovereignRegion& region, Table& table) {
         {"have its digest released, by an airlock's Release or in the region's spec.images.released",
          "faites admettre son condensat, par une Release d'un sas (Airlock) ou dans spec.images.released de la région"},
         "SecNumCloud 3.2: 12.10.c, 14.2.b"));
+    // The operator's pods are dry runs that ask whether a controller's would be admitted.
+    if (context.staged_releases)
+      table.push_back(
+          ReleaseWaveRule(NamespaceIsLinked("running") && (ControllerCreatesPod() || IsUser(context.operator_user))));
   }
 }
 

@@ -135,7 +135,7 @@ Policy TemplatePolicyOf(const TemplateKinds& kinds, std::vector<Rule> rules, con
   std::vector<const Rule*> pointers;
   for (Rule& rule : rules) {
     for (Subject& subject : rule.subjects) subject.path.insert(subject.path.begin(), path.begin(), path.end());
-    rule.holds.node = Replace(rule.holds, "object", pods).node;
+    rule.holds.node = Replace(Replace(rule.holds, "object", pods), "oldObject", before).node;
     if (rule.shown.node) rule.shown.node = Replace(rule.shown, "object", pods).node;
     pointers.push_back(&rule);
   }
@@ -228,6 +228,23 @@ std::vector<Policy> TemplatePoliciesOf(const api::SovereignRegion& region, const
   for (const TemplateKinds& kinds : all) {
     Policy& policy = policies.emplace_back(TemplatePolicyOf(kinds, rules, region, context));
     policy.binding["spec"]["validationActions"] = Json::array({"Warn"});  // its pods are in the audit log
+  }
+  return policies;
+}
+
+std::vector<Policy> ReleasePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context) {
+  std::vector<Policy> policies;
+  if (!context.rules.staged_releases || !region.rules.images || !region.rules.images->require_release) return policies;
+  const std::vector<TemplateKinds> all = {
+      {"releases",
+       {"spec", "template"},
+       {{"apps", "v1", {"deployments", "statefulsets", "daemonsets", "replicasets"}},
+        {"batch", "v1", {"jobs"}},
+        {"", "v1", {"replicationcontrollers"}}}},
+      {"cronreleases", {"spec", "jobTemplate", "spec", "template"}, {{"batch", "v1", {"cronjobs"}}}}};
+  for (const TemplateKinds& kinds : all) {
+    Policy& policy = policies.emplace_back(TemplatePolicyOf(kinds, {ReleaseTemplateRule()}, region, context));
+    policy.binding["spec"]["matchResources"].erase("objectSelector");  // tenants write their objects' labels
   }
   return policies;
 }
@@ -396,6 +413,15 @@ Json ParametersOf(const api::SovereignRegion& region, const std::vector<std::str
           {"kind", api::kPerimeterParameters.kind},
           {"metadata", Metadata(region.meta.key.name, region)},
           {"spec", std::move(spec)}};
+}
+
+void AddReleaseParameters(const api::SovereignRegion& region, const api::ReleaseAdmission& admission,
+                          Json& parameters) {
+  if (!admission.staged || !region.rules.images || !region.rules.images->require_release) return;
+  Json& spec = parameters["spec"];
+  spec["restricted"] = admission.restricted;
+  spec["waves"] = admission.waves;
+  spec["running"] = admission.running;
 }
 
 }  // namespace rempart::rules

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/api/release_admission.h"
 #include "operator/rules/rule.h"
 #include "src/base/json.h"
 
@@ -40,6 +41,9 @@ std::vector<Policy> PoliciesOf(const std::vector<Rule>& rules, const api::Sovere
 // In a region that warns: what tells whoever applies a Deployment, StatefulSet, DaemonSet, Job or CronJob what is wrong
 // with the pods that will be made from it. Only their controllers would hear it otherwise. Refuses nothing.
 std::vector<Policy> TemplatePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context);
+// RP-304 for pod templates. Controllers may replace the pods of a withdrawn release, so new workloads with its images
+// must be denied before a controller sees them.
+std::vector<Policy> ReleasePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context);
 // For servers that cannot mutate: refuses a DaemonSet's new template without the selector. Its controller would end a
 // running pod first, and only then find that the next one is refused.
 std::optional<Policy> DaemonSetPolicyOf(const api::SovereignRegion& region, const PolicyContext& context);
@@ -73,6 +77,9 @@ std::vector<Policy> MutationsOf(const api::SovereignRegion& region, const Policy
 // asks for them.
 Json ParametersOf(const api::SovereignRegion& region, const std::vector<std::string>& qualified_nodes,
                   const std::vector<std::string>& released = {}, const std::vector<std::string>& namespaces = {});
+
+// Adds what RP-304 looks up.
+void AddReleaseParameters(const api::SovereignRegion& region, const api::ReleaseAdmission& admission, Json& parameters);
 
 // Released in a region that lists none, so that there is a pod that its gate must let pass: no image has this digest.
 inline constexpr std::string_view kNoImagesDigest =

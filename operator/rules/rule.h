@@ -121,6 +121,7 @@ struct RuleContext {
   std::optional<Places> places = {};
   bool other_regions = false;    // the cluster has, with nodes, which carry no taint of those outside
   bool other_balancers = false;  // a namespace of no region has a Service of type LoadBalancer
+  bool staged_releases = false;  // the region has airlocks: no other pays for RP-304
 };
 
 // What each pod of a region has to select nodes by: its label.

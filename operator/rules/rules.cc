@@ -79,7 +79,7 @@ std::vector<Rule> RulesOf(const api::SovereignRegion& region, const RuleContext&
   Table table;
   AddPlacementRules(region, context, table);
   AddNodeRules(region, context, table);
-  AddImageRules(region, table);
+  AddImageRules(region, context, table);
   AddStorageRules(region, context, table);
   AddNetworkRules(region, table);
   AddEgressRules(region, context, table);

@@ -12,7 +12,7 @@ using Table = std::vector<Rule>;
 
 void AddPlacementRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);    // RP-1xx
 void AddNodeRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);         // RP-2xx
-void AddImageRules(const api::SovereignRegion& region, Table& table);                                    // RP-3xx
+void AddImageRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);        // RP-3xx
 void AddStorageRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);      // RP-4xx
 void AddNetworkRules(const api::SovereignRegion& region, Table& table);                                  // RP-5xx
 void AddEgressRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);       // RP-507-9,517
@@ -42,6 +42,9 @@ Bool IsOneOf(const std::vector<std::string>& identities);  // "user:<name>", "gr
 Bool IsClusterController();                                // of kube-system, as the controller manager's are
 Bool IsControllerManager();  // itself, where its controllers have no accounts of their own
 Bool IsClusterAdmin();       // group system:masters, which RBAC does not hold either
+
+// RP-304 for pod templates, see ReleasePoliciesOf.
+Rule ReleaseTemplateRule();
 
 // RP-202 for the creation of a node at one of the region's places, see RegistrationPolicyOf.
 Rule RegistrationRule(const api::SovereignRegion& region);

@@ -68,6 +68,10 @@ WorkloadControllers::WorkloadControllers(const cache::Services& services, perime
   }
   services.watches.Add(api::kTenantKeys, keys_, {.optional = true});
   supplies.tenant_key = [this](const kube::ObjectKey& key) { return keys_.Get(key); };
+  supplies.namespace_labels = [&caches = services.caches](const std::string& name) {
+    const auto ns = caches.namespaces.Get({"", name});
+    return ns ? ns->labels : kube::Labels();
+  };
   workloads_.Use(std::move(supplies));
   WakeWorkloads(services, wake_);
   WakeUsers(services, keys_, wake_);

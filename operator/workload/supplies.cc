@@ -104,16 +104,15 @@ std::string AccountOf(const api::TenantWorkload& workload) {
 }
 
 // Why there is no release for it yet, or why none will come.
-std::string WhyNone(const api::TenantWorkload& workload, const std::string& region, const api::Airlock* airlock) {
+std::string WhyNone(const api::TenantWorkload& workload, const std::string& region, const api::Airlock* airlock,
+                    bool selected) {
   const api::UpdateSource& update = *workload.update;
   if (airlock == nullptr) return fmt::format("spec.update.airlock: there is no Airlock {}", update.airlock);
   if (airlock->region != region)
     return fmt::format("spec.update.airlock: Airlock {} is for region {}, and this workload is in {}", update.airlock,
                        airlock->region, region);
-  const bool selected = std::ranges::any_of(
-      airlock->waves, [&](const api::Wave& wave) { return wave.selector.Matches(workload.labels); });
   if (airlock->Usable() && !selected)
-    return fmt::format("no wave of airlock {} selects the labels of this workload", update.airlock);
+    return fmt::format("no wave of airlock {} selects the labels of this workload and its namespace", update.airlock);
   return fmt::format("waits until a release of channel {} has come through airlock {}", update.channel, update.airlock);
 }
 
@@ -155,14 +154,18 @@ Supplied Supplies::For(std::shared_ptr<const api::TenantWorkload> workload, cons
     // release for it there.
     const bool moved = from && (from->airlock != update->airlock || from->channel != update->channel ||
                                 (through && through->region != region));
-    if (moved || (name.empty() && !HasOwnImages(*workload)))
-      return wait("WaitsForRelease", WhyNone(*workload, region, through.get()));
+    const kube::Labels of_namespace = namespace_labels ? namespace_labels(workload->meta.key.ns) : kube::Labels();
+    const bool selected = through && through->WaveOf(of_namespace, workload->labels);
+    // The template's own image may be older than the channel's, and must not start on data that a newer one migrated.
+    const bool plan_is_due = !planned && name.empty() && selected && through->Usable() && through->region == region;
+    if (moved || (plan_is_due && child == nullptr) || (name.empty() && !HasOwnImages(*workload)))
+      return wait("WaitsForRelease", WhyNone(*workload, region, through.get(), selected));
     if (!name.empty()) {
       if (!from || !through)
         return wait("ReleaseMissing", fmt::format("there is no {}: what runs stays as it is",
                                                   from ? "Airlock " + update->airlock : "Release " + name));
       if (from->released_into != region || (by_annotation && (planned || !HasImagesOf(*child, *update, *from))))
-        return wait("WaitsForRelease", WhyNone(*workload, region, through.get()));
+        return wait("WaitsForRelease", WhyNone(*workload, region, through.get(), selected));
       registry = through->registry;
       supplied.release = name;
     }

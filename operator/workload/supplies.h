@@ -42,6 +42,7 @@ struct Supplies {
   std::function<std::optional<std::string>(const kube::ObjectKey& workload)> given;  // see ReleaseBook::Get
   std::function<api::ReleasePtr(const std::string& name)> release;
   std::function<api::AirlockPtr(const std::string& name)> airlock;
+  std::function<kube::Labels(const std::string& ns)> namespace_labels;
   std::function<api::TenantKeyPtr(const kube::ObjectKey& key)> tenant_key;
   std::function<std::shared_ptr<const KeyService>()> key_service;  // another one when its authority has changed
 

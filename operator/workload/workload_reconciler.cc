@@ -317,6 +317,9 @@ ApplyOutcome WorkloadReconciler::ApplyChild(const WorkloadObservation& observed,
   }
   if (!reply) {
     outcome.error = std::move(reply.error());  // a conflict too: the object it is with will be seen, or is gone by then
+    // The wave has just started, and the API server's copy of the parameters is a moment behind.
+    if (!observed.release.empty() && outcome.error->message.contains("RP-304"))
+      outcome.error->kind = ErrorKind::kTransient;
     return outcome;
   }
   auto child = DecodeReply(workload.kind, reply->body);

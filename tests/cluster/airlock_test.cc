@@ -1,6 +1,8 @@
 // Updates through an airlock on the real control plane, under the chart's role: a signed release is approved and rolls
 // through its waves; one that nobody signed gets nowhere. Its signature is one that cosign wrote
 // (tests/unit/airlock/vectors). Pods are kwok's.
+#include <gmock/gmock.h>
+
 #include <atomic>
 #include <set>
 #include <thread>
@@ -173,6 +175,70 @@ TEST_F(AirlockTest, NoEventShowsAnImageThatWasNotLetInOrAWaveThatIsDown) {
   ASSERT_TRUE(AwaitState(LetIn("1.1.0", two), "RolledOut")) << Suite::Get().Logs();
   for (const char* name : {"first", "second", "third", "fourth"}) EXPECT_EQ(ImageOf(name), supplier_.Image(two));
   EXPECT_GT(lookout.End(), 8);
+}
+
+TEST_F(AirlockTest, RetentionLeavesTheHistoryAndWhatStaysOut) {
+  Json airlock = supplier_.MakeAirlock(id_, region_);
+  airlock["spec"]["waves"].erase(0);
+  airlock["spec"]["retention"] = {{"keep", 1}};
+  Create(airlock);
+  MakeFollower("web", "all");
+  ASSERT_TRUE(
+      cluster().MergePatch(api::kNamespaces, {"", ns_}, {{"metadata", {{"labels", {{api::kRegionLabel, region_}}}}}}));
+  const auto roll_out = [&](const std::string& version) {
+    return AwaitState(LetIn(version, supplier_.PutSignedImage(version)), "RolledOut");
+  };
+  const auto is_deleted = [&](const std::string& version) {
+    return cluster().Await(api::kReleases, {"", id_ + "-" + version}, [](const Json& now) { return now.is_null(); });
+  };
+  ASSERT_TRUE(roll_out("1"));
+  for (const char* name : {"pinned", "plain"})
+    Must({"kubectl", "create", "deployment", name, "-n", ns_, "--image", supplier_.Image(supplier_.PutImage("1"))});
+  Must({"kubectl", "label", "deployment/plain", "-n", ns_, "rempart.dev/channel=web"});
+  ASSERT_TRUE(roll_out("2"));
+  Must({BinDir() + "/kubectl-rempart", "release", "rollback", "web", "--airlock", id_, "--to", "1"});
+  ASSERT_TRUE(AwaitState(id_ + "-2", "Aborted"));
+  ASSERT_TRUE(roll_out("3") && roll_out("4"));
+  EXPECT_TRUE(cluster().Await(api::kConfigMaps, {ns_, "rempart-images"}, [&](const Json& now) {
+    return now.contains("data") && now["data"].value(id_ + ".web.version", "") == "4";
+  }));
+  ASSERT_TRUE(is_deleted("2")) << Suite::Get().Logs();
+  for (const char* kept : {"-1", "-3"})
+    EXPECT_FALSE(cluster().Get(api::kReleases, {"", id_ + kept}).value()["metadata"].contains("deletionTimestamp"))
+        << kept;
+  ASSERT_TRUE(cluster().Delete(api::kDeployments, {ns_, "pinned"}));
+  EXPECT_TRUE(is_deleted("1"));
+  EXPECT_EQ(Must({"kubectl", "get", "releaseapprovals", "-o", "name", "--field-selector", "spec.release=" + id_ + "-1"})
+                .output,
+            "");
+  const std::string history = Must({BinDir() + "/kubectl-rempart", "release", "history", "--airlock", id_}).output;
+  EXPECT_THAT(history, ::testing::ContainsRegex("web +2 +Aborted +[^ ]+ +office"));
+  EXPECT_THAT(history, ::testing::ContainsRegex("web +1 +RolledOut +[^ ]+ +office"));
+  EXPECT_TRUE(AwaitState(MakeRelease("2", supplier_.PutImage("2")), "Aborted")) << "as a GitOps tool creates it again";
+  const std::string metrics = Suite::Get().Serves(0, "metrics", "/metrics").value_or("");
+  EXPECT_THAT(metrics, ::testing::HasSubstr("rempart_release_state{airlock=\"" + id_ + "\",channel=\"web\",release=\"" +
+                                            id_ + "-4\",state=\"RolledOut\"} 1"));
+}
+
+TEST_F(AirlockTest, TheStatusOutlivesKeysAndApprovals) {
+  Json airlock = supplier_.MakeAirlock(id_, region_);
+  airlock["spec"]["waves"].erase(0);
+  Create(airlock);
+  MakeFollower("web", "all");
+  const std::string name = LetIn("1.0.0", supplier_.PutSignedImage("1.0.0"));
+  const auto before = AwaitState(name, "RolledOut");
+  ASSERT_TRUE(before);
+  EXPECT_EQ(AwaitWorkload("web", "Ready", "True")["status"].value("release", ""), name);
+  EXPECT_TRUE(HasCondition(*cluster().Get(api::kAirlocks, {"", id_}), "WavesEnforced", "False", "NoNamespaceSelector"));
+  Must({"kubectl", "delete", "releaseapprovals", "--field-selector", "spec.release=" + name});
+  ASSERT_TRUE(cluster().MergePatch(api::kAirlocks, {"", id_}, supplier_.MakeAirlock(id_, region_, Vector("p256.pub"))));
+  const auto after = cluster().Await(
+      api::kReleases, {"", name}, [](const Json& now) { return HasCondition(now, "Verified", "False", "KeyRemoved"); });
+  ASSERT_TRUE(after);
+  EXPECT_TRUE(HasCondition(*after, "Approved", "True"));
+  EXPECT_EQ(after->at("/status/approvals/0/at"_json_pointer), before->at("/status/approvals/0/at"_json_pointer));
+  EXPECT_EQ(after->at("/status/keys/0/id"_json_pointer), before->at("/status/keys/0/id"_json_pointer));
+  EXPECT_EQ(after->at("/status/keys/0/trusted"_json_pointer), false);
 }
 
 // What keeps the cluster like Git applies the manifest again and again.

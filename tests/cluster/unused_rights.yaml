@@ -15,7 +15,7 @@
   sometimes: true
   reason: *fallback
 - group: ""
-  resources: [nodes, namespaces]
+  resources: [nodes, namespaces, configmaps]
   verbs: [list]
   sometimes: true
   reason: *fallback

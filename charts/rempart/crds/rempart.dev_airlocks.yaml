@@ -28,6 +28,10 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
+    - jsonPath: .status.conditions[?(@.type=="WavesEnforced")].status
+      name: Enforced
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
@@ -118,8 +122,11 @@ spec:
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: must be like https://prometheus.monitoring:9090; http:// is for loopback addresses only
-                        rule: self.matches('^(https://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|http://(localhost|127[.][0-9.]+))(:[0-9]{1,5})?([/?][!$-~]*)?$')
+                      - message: must be like https://prometheus.monitoring:9090
+                        rule: self.matches('^https?://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?(:[0-9]{1,5})?([/?][!$-~]*)?$')
+                    allowPlainHTTP:
+                      description: Allows an http:// address. The connection is then neither encrypted nor authenticated, and carries no token.
+                      type: boolean
                     events:
                       description: Of what it is told. ApprovalNeeded, when a release was verified and lacks approvals; WaveBroken, when a wave broke; RolledOut, when every wave is done.
                       items:
@@ -132,6 +139,12 @@ spec:
                       minItems: 1
                       type: array
                       x-kubernetes-list-type: set
+                    format:
+                      description: JSON sends the whole document. Chat sends only its text, for Mattermost and Rocket.Chat. If unset, JSON is sent, and then Chat if the webhook rejects it.
+                      enum:
+                      - JSON
+                      - Chat
+                      type: string
                     name:
                       description: What the recipient is called.
                       maxLength: 63
@@ -143,6 +156,10 @@ spec:
                   - address
                   - events
                   type: object
+                  x-kubernetes-validations:
+                  - fieldPath: .address
+                    message: 'must be like https://HOST:PORT; for http://, set allowPlainHTTP: true'
+                    rule: '!self.address.startsWith(''http://'') || (has(self.allowPlainHTTP) && self.allowPlainHTTP) || self.address.matches(''^http://(localhost|127[.][0-9.]+)([:/?]|$)'')'
                 maxItems: 10
                 type: array
                 x-kubernetes-list-map-keys:
@@ -175,6 +192,18 @@ spec:
                       rule: self == oldSelf
                 required:
                 - host
+                type: object
+              retention:
+                description: If set, old Releases and their approvals are deleted. They stay in status.history.
+                properties:
+                  keep:
+                    description: How many Releases of each channel are kept, besides those that run or that a rollback needs.
+                    format: int32
+                    maximum: 10000
+                    minimum: 1
+                    type: integer
+                required:
+                - keep
                 type: object
               signatures:
                 description: Whose signature an image needs. An image is verified when one key signed it that is named for its repository.
@@ -214,9 +243,12 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               waves:
-                description: The order in which workloads are updated. A workload belongs to the first wave whose selector matches it; one that none matches is not updated.
+                description: The order in which workloads are updated. A workload belongs to the first wave whose selectors match it; one that none matches is not updated.
                 items:
                   properties:
+                    allowNoPods:
+                      description: The wave passes although no pod ran the release. For CronJobs, and workloads that scale to zero.
+                      type: boolean
                     failAfter:
                       default: 10m
                       description: How long a workload may stay unready with the new images before the wave is broken.
@@ -264,13 +296,24 @@ spec:
                                 minLength: 1
                                 type: string
                                 x-kubernetes-validations:
-                                - message: must be like https://prometheus.monitoring:9090; http:// is for loopback addresses only
-                                  rule: self.matches('^(https://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|http://(localhost|127[.][0-9.]+))(:[0-9]{1,5})?([/?][!$-~]*)?$')
+                                - message: must be like https://prometheus.monitoring:9090
+                                  rule: self.matches('^https?://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?(:[0-9]{1,5})?([/?][!$-~]*)?$')
+                              allowPlainHTTP:
+                                description: Allows an http:// address. The connection is then neither encrypted nor authenticated, and carries no token.
+                                type: boolean
                               below:
                                 description: The value has to be less than this.
                                 type: number
+                              headers:
+                                additionalProperties:
+                                  maxLength: 512
+                                  pattern: ^[!-~]([ -~]*[!-~])?$
+                                  type: string
+                                description: 'HTTP headers sent with the query, such as X-Scope-OrgID for a tenant of Mimir. Not for credentials: anyone who can read the Airlock sees them.'
+                                maxProperties: 8
+                                type: object
                               query:
-                                description: In PromQL, with one series or a scalar as its result, such as sum(rate(http_errors_total[5m])).
+                                description: In PromQL, with one series or a scalar as its result, such as sum(rate(http_errors_total[5m])). Inside a quoted string, the words channel, wave and version in double braces are replaced with those of the release.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
@@ -284,6 +327,9 @@ spec:
                             - fieldPath: .above
                               message: 'must be less than below: no value is both'
                               rule: '!has(self.below) || !has(self.above) || self.above < self.below'
+                            - fieldPath: .address
+                              message: 'must be like https://HOST:PORT; for http://, set allowPlainHTTP: true'
+                              rule: '!self.address.startsWith(''http://'') || (has(self.allowPlainHTTP) && self.allowPlainHTTP) || self.address.matches(''^http://(localhost|127[.][0-9.]+)([:/?]|$)'')'
                         required:
                         - name
                         - prometheus
@@ -293,21 +339,66 @@ spec:
                       x-kubernetes-list-map-keys:
                       - name
                       x-kubernetes-list-type: map
+                    maxFailures:
+                      description: 'In how many namespaces of the wave the release may fail: a number, or a percentage (rounded down). Within this budget a failing workload rolls back alone. 0 if unset.'
+                      maximum: 10000
+                      minimum: 0
+                      pattern: ^(100|[1-9]?[0-9])%$
+                      x-kubernetes-int-or-string: true
                     maxUnavailable:
                       default: 1
-                      description: How many workloads of the wave may be unavailable because of the update.
-                      format: int32
+                      description: 'How many workloads of the wave may be unavailable because of the update: a number, or a percentage (rounded down, at least 1).'
                       maximum: 10000
                       minimum: 1
-                      type: integer
+                      pattern: ^(100|[1-9][0-9]?)%$
+                      x-kubernetes-int-or-string: true
                     name:
                       description: What the wave is called.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                       type: string
+                    namespaceSelector:
+                      description: Selects namespaces by their labels. The API server can enforce such a wave, because tenants do not label namespaces.
+                      properties:
+                        matchExpressions:
+                          items:
+                            properties:
+                              key:
+                                maxLength: 317
+                                minLength: 1
+                                type: string
+                              operator:
+                                enum:
+                                - In
+                                - NotIn
+                                - Exists
+                                - DoesNotExist
+                                type: string
+                              values:
+                                items:
+                                  maxLength: 63
+                                  type: string
+                                maxItems: 100
+                                type: array
+                                x-kubernetes-list-type: atomic
+                            required:
+                            - key
+                            - operator
+                            type: object
+                          maxItems: 20
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        matchLabels:
+                          additionalProperties:
+                            maxLength: 63
+                            type: string
+                          maxProperties: 20
+                          type: object
+                      type: object
+                      x-kubernetes-map-type: atomic
                     selector:
-                      description: Selects TenantWorkloads by their labels; an empty one selects all.
+                      description: Selects workloads by their labels; an empty one selects all.
                       properties:
                         matchExpressions:
                           items:
@@ -347,20 +438,104 @@ spec:
                       x-kubernetes-map-type: atomic
                     soak:
                       default: 0s
-                      description: How long all of the wave's workloads have to be ready with the new images, without a break.
+                      description: How long the wave runs the new images before the next wave starts.
                       maxLength: 40
                       pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                       type: string
+                    windows:
+                      description: Maintenance windows of this wave, instead of spec.windows.
+                      items:
+                        properties:
+                          days:
+                            description: The days on which the window opens. Every day if unset.
+                            items:
+                              enum:
+                              - Mon
+                              - Tue
+                              - Wed
+                              - Thu
+                              - Fri
+                              - Sat
+                              - Sun
+                              type: string
+                            maxItems: 7
+                            minItems: 1
+                            type: array
+                            x-kubernetes-list-type: set
+                          end:
+                            description: When it closes. A time that is not after start is on the next day.
+                            pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+                            type: string
+                          start:
+                            description: When it opens, such as "22:00".
+                            pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+                            type: string
+                          timeZone:
+                            description: An IANA time zone, such as Europe/Paris.
+                            pattern: ^[A-Z][A-Za-z0-9_+-]{0,20}(/[A-Za-z0-9_+-]{1,20}){0,2}$
+                            type: string
+                        required:
+                        - start
+                        - end
+                        - timeZone
+                        type: object
+                      maxItems: 20
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: atomic
                   required:
                   - name
-                  - selector
                   type: object
+                  x-kubernetes-validations:
+                  - message: needs selector or namespaceSelector
+                    rule: has(self.selector) || has(self.namespaceSelector)
                 maxItems: 20
                 minItems: 1
                 type: array
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              windows:
+                description: Maintenance windows. Workloads are updated only while one is open. Rollbacks ignore them.
+                items:
+                  properties:
+                    days:
+                      description: The days on which the window opens. Every day if unset.
+                      items:
+                        enum:
+                        - Mon
+                        - Tue
+                        - Wed
+                        - Thu
+                        - Fri
+                        - Sat
+                        - Sun
+                        type: string
+                      maxItems: 7
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
+                    end:
+                      description: When it closes. A time that is not after start is on the next day.
+                      pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+                      type: string
+                    start:
+                      description: When it opens, such as "22:00".
+                      pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+                      type: string
+                    timeZone:
+                      description: An IANA time zone, such as Europe/Paris.
+                      pattern: ^[A-Z][A-Za-z0-9_+-]{0,20}(/[A-Za-z0-9_+-]{1,20}){0,2}$
+                      type: string
+                  required:
+                  - start
+                  - end
+                  - timeZone
+                  type: object
+                maxItems: 20
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: atomic
             required:
             - region
             - registry
@@ -418,6 +593,82 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              history:
+                description: The releases that have ended, oldest first. An entry outlives its Release.
+                items:
+                  properties:
+                    approvals:
+                      description: Who approved the release, and when. It does not change after the rollout has ended.
+                      items:
+                        properties:
+                          at:
+                            description: When the cluster received the approval.
+                            format: date-time
+                            type: string
+                          key:
+                            description: The id of the approver's key.
+                            type: string
+                          name:
+                            description: The approver's name in the Airlock.
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    attempt:
+                      description: The attempt that ended.
+                      format: int32
+                      type: integer
+                    channel:
+                      description: Its channel.
+                      type: string
+                    images:
+                      description: Its images, as name=repository@digest.
+                      items:
+                        type: string
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    keys:
+                      description: The keys that verified its images, as name=id.
+                      items:
+                        type: string
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    message:
+                      description: Why.
+                      type: string
+                    release:
+                      description: The Release's name.
+                      type: string
+                    since:
+                      description: When it ended.
+                      format: date-time
+                      type: string
+                    state:
+                      description: How it ended.
+                      type: string
+                    staysOut:
+                      description: A Release of this version that is created again starts as aborted.
+                      type: boolean
+                    uid:
+                      description: Its uid.
+                      type: string
+                    urgent:
+                      description: The reason that approvers signed for an urgent release.
+                      type: string
+                    version:
+                      description: Its version.
+                      type: string
+                  required:
+                  - release
+                  - channel
+                  - version
+                  - state
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               observedGeneration:
                 description: The metadata.generation that this status was worked out from.
                 format: int64

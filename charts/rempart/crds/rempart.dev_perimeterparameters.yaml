@@ -62,6 +62,36 @@ spec:
                 maxProperties: 10000
                 type: object
                 x-kubernetes-map-type: atomic
+              restricted:
+                additionalProperties:
+                  items:
+                    type: string
+                  type: array
+                  x-kubernetes-list-type: atomic
+                description: Digests that may not run everywhere, each with its started waves and its releases.
+                maxProperties: 20000
+                type: object
+                x-kubernetes-map-type: atomic
+              running:
+                additionalProperties:
+                  items:
+                    type: string
+                  type: array
+                  x-kubernetes-list-type: atomic
+                description: Namespaces, each with the restricted releases whose pods controllers may replace there.
+                maxProperties: 20000
+                type: object
+                x-kubernetes-map-type: atomic
+              waves:
+                additionalProperties:
+                  items:
+                    type: string
+                  type: array
+                  x-kubernetes-list-type: atomic
+                description: Namespaces, each with its wave of each airlock.
+                maxProperties: 20000
+                type: object
+                x-kubernetes-map-type: atomic
             required:
             - nodes
             - registries

@@ -42,7 +42,7 @@ spec:
                 properties:
                   payload:
                     description: The statement, in base64.
-                    maxLength: 32768
+                    maxLength: 122880
                     minLength: 4
                     pattern: ^[A-Za-z0-9+/_-]+={0,2}$
                     type: string
@@ -86,10 +86,18 @@ spec:
                 x-kubernetes-validations:
                 - message: cannot be changed; make another ReleaseApproval for another release
                   rule: self == oldSelf
+              restores:
+                description: Instead of release, the Airlock whose channels the statement restores in a new cluster.
+                maxLength: 253
+                minLength: 1
+                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                type: string
             required:
-            - release
             - envelope
             type: object
+            x-kubernetes-validations:
+            - message: needs either release or restores
+              rule: has(self.release) != has(self.restores)
         required:
         - spec
         type: object

@@ -112,6 +112,25 @@ spec:
               paused:
                 description: While true, no further workload gets the release.
                 type: boolean
+              urgent:
+                description: The release overtakes one that is rolling out. Approvers sign this field, so a change needs new approvals.
+                properties:
+                  ignoreWindows:
+                    description: It also rolls out outside maintenance windows.
+                    type: boolean
+                  reason:
+                    description: Why it is urgent.
+                    maxLength: 200
+                    minLength: 1
+                    type: string
+                  soak:
+                    description: No wave soaks for longer than this. 10m if unset.
+                    maxLength: 40
+                    pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
+                    type: string
+                required:
+                - reason
+                type: object
               version:
                 description: A semantic version, such as 2.4.1.
                 maxLength: 128
@@ -134,6 +153,26 @@ spec:
           status:
             description: What the operator found, and nobody else writes; conditions of other types are left to those who do.
             properties:
+              approvals:
+                description: Who approved the release, and when. It does not change after the rollout has ended.
+                items:
+                  properties:
+                    at:
+                      description: When the cluster received the approval.
+                      format: date-time
+                      type: string
+                    key:
+                      description: The id of the approver's key.
+                      type: string
+                    name:
+                      description: The approver's name in the Airlock.
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
               approvers:
                 description: Whose approval counts.
                 items:
@@ -192,6 +231,31 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              keys:
+                description: The keys that verified its images.
+                items:
+                  properties:
+                    id:
+                      description: The key's id.
+                      type: string
+                    image:
+                      description: The image's name in spec.images.
+                      type: string
+                    name:
+                      description: The key's name in the Airlock at that time.
+                      type: string
+                    trusted:
+                      description: Whether the Airlock still accepts this key for the image.
+                      type: boolean
+                  required:
+                  - image
+                  - name
+                  - id
+                  - trusted
+                  type: object
+                maxItems: 800
+                type: array
+                x-kubernetes-list-type: atomic
               message:
                 description: What it waits for, or why it is where it is.
                 maxLength: 1024
@@ -256,6 +320,10 @@ spec:
                 description: The SovereignRegion that lets the images in. It stays until the Release is deleted.
                 maxLength: 63
                 type: string
+              since:
+                description: When it entered its state.
+                format: date-time
+                type: string
               state:
                 description: Where the release is.
                 enum:
@@ -281,7 +349,7 @@ spec:
                     excused:
                       description: Workloads, as namespace/name, that are not ready for other reasons than the release. It is not judged by them.
                       items:
-                        maxLength: 320
+                        maxLength: 330
                         type: string
                       maxItems: 1000
                       type: array
@@ -335,11 +403,15 @@ spec:
                       maxLength: 40
                       type: string
                     heldSince:
-                      description: Since when the soak has not counted because a gate did not say yes.
+                      description: Since when the soak has not counted because of a gate or a lack of pods.
                       format: date-time
                       type: string
                     name:
                       description: The wave's name.
+                      type: string
+                    soakStarted:
+                      description: When its soak began.
+                      format: date-time
                       type: string
                     soakUntil:
                       description: When it is done if nothing breaks.
@@ -363,10 +435,42 @@ spec:
                       description: Workloads of the wave.
                       format: int32
                       type: integer
+                    unnamed:
+                      description: How many more there are than the list has room for.
+                      format: int32
+                      type: integer
                     updated:
                       description: Workloads that are ready with the release.
                       format: int32
                       type: integer
+                    workloads:
+                      description: The workloads that block the wave, were left out or failed. A release names at most 1,000.
+                      items:
+                        properties:
+                          name:
+                            description: namespace/name of a TenantWorkload, namespace/kind/name, or namespace/* for all.
+                            type: string
+                          reason:
+                            description: Why.
+                            type: string
+                          runs:
+                            description: The Release whose images its template has.
+                            type: string
+                          state:
+                            description: What it means for the wave.
+                            enum:
+                            - Blocking
+                            - LeftOut
+                            - Failed
+                            type: string
+                        required:
+                        - name
+                        - state
+                        - reason
+                        type: object
+                      maxItems: 1000
+                      type: array
+                      x-kubernetes-list-type: atomic
                   required:
                   - name
                   - state

@@ -161,6 +161,15 @@ rules:
 - apiGroups: [rempart.dev]
   resources: [airlocks/status, releases/status]
   verbs: [patch]
+# An Airlock's spec.retention.
+- apiGroups: [rempart.dev]
+  resources: [releases, releaseapprovals]
+  verbs: [delete]
+# The images that are due in a namespace. Server-side apply names its object, so create is limited to that name too.
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [rempart-images]
+  verbs: [list, watch, create, patch]
 # Their children, also deleted when a workload changes its kind.
 - apiGroups: [apps]
   resources: [deployments, statefulsets, daemonsets]

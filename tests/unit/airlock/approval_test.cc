@@ -57,6 +57,30 @@ TEST_F(ApprovalTest, TheQuorumCountsDifferentPeople) {
   EXPECT_THAT(Judge().approvers, ElementsAre("office", "audit"));
 }
 
+TEST_F(ApprovalTest, UrgencyIsSignedWithItsReasonAndSoak) {
+  Approve(0);
+  release_.urgent = {.reason = "CVE"};
+  Approve(1);
+  EXPECT_THAT(Judge().approvers, ElementsAre("ops"));
+  for (const api::Urgency& other : {api::Urgency{"other"}, {"CVE", 0s}, {.reason = "CVE", .ignore_windows = true}}) {
+    release_.urgent = other;
+    EXPECT_THAT(Judge().approvers, IsEmpty());
+  }
+  release_.urgent.reset();
+  EXPECT_THAT(Judge().approvers, ElementsAre("office"));
+}
+
+TEST_F(ApprovalTest, ApproversThatAnEarlierOperatorForgotAreRecalled) {
+  Approve(0, -1h);
+  Approve(1, 24h, "another cluster");
+  airlock_.rules_digest = "changed";
+  const Approval recalled = RecallApprovals(release_, airlock_, kCluster, approvals_, {}, api::Language::kEnglish);
+  EXPECT_THAT(recalled.approvers, ElementsAre("office"));
+  airlock_.approvers.clear();
+  EXPECT_EQ(RecallApprovals(release_, airlock_, kCluster, {}, recalled.records, api::Language::kEnglish).records,
+            recalled.records);
+}
+
 TEST_F(ApprovalTest, AndDifferentOrganisationsWhereAsked) {
   airlock_.distinct_organisations = true;
   Approve(0);

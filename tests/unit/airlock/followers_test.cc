@@ -1,17 +1,21 @@
-// What is remembered of workloads between two looks: since when they are ready, and whether they were before.
+// What the waves are told of a workload. Its behaviour over time is in tenants_test.cc.
 #include "operator/airlock/followers.h"
 
 #include <gmock/gmock.h>
 
+#include "operator/airlock/admission.h"
+#include "operator/airlock/due_images.h"
+#include "operator/airlock/image_writer.h"
 #include "tests/unit/workload/builders.h"
 
 namespace rempart::airlock::followers_test {
 namespace {
 
 using namespace std::chrono_literals;
-using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using workload::test::kNow;
+
+std::string Digest(char digit) { return "sha256:" + std::string(64, digit); }
 
 class FollowersTest : public ::testing::Test {
  protected:
@@ -20,98 +24,121 @@ class FollowersTest : public ::testing::Test {
     airlock_.region = "france";
     airlock_.waves.push_back({.name = "all"});
     workload_.update = {"vendor", "web", {{"web", "web"}}};
-    child_.release = "web-1";
+    caches_.namespaces.Put({.meta = {.key = {"", "acme"}}});
+    caches_.nodes.Put({.meta = {.key = {"", "node"}}});
     caches_.workloads.Put(workload_);
-    Put();
+    for (const char digit : {'1', '2', '3'}) memory_.stores.releases.Put(Release(digit));
+    child_.meta.resource_version = 0;  // for a store: the next
+    SetImage('1');
+  }
+  static api::Release Release(char digit) {
+    return {.meta = {.key = {"", std::string("web-") + digit}},
+            .airlock = "vendor",
+            .channel = "web",
+            .version = {digit},
+            .images = {{"web", "acme/web", Digest(digit)}},
+            .released_into = "france",
+            .state = "RolledOut"};
   }
   void Put() { caches_.Children(child_.kind).Put(child_); }
-  void SetReady(bool ready) {
-    child_.ready = child_.available = ready ? workload_.replicas : 0;
+  void SetImage(char digit) {
+    child_.image_digests = {Digest(digit)};
+    child_.containers = {{"web", "registry.example/acme/web@" + Digest(digit), "containers/0"}};
     Put();
   }
-  void PutPod(WallTime ready_since) {
-    api::Pod pod = *workload::test::PodOn("web-a", "par-1", "fr-par-1").pod;
-    pod.ready_since = ready_since;
-    caches_.pods.Put(std::move(pod));
+  // Its one pod gets this status, and the workload is unready.
+  void PutPod(const char* status) {
+    Json pod = Json::parse(
+        R"({"metadata":{"namespace":"acme","name":"a","uid":"a","resourceVersion":"1","labels":{"rempart.dev/workload":"web"}},
+      "spec":{"nodeName":"node","containers":[{"name":"web"},{"name":"sidecar","image":"log:1"}]}})");
+    pod["spec"]["containers"][0]["image"] = child_.containers[0].image;
+    pod["status"] = Json::parse(status);
+    caches_.pods.Put(*api::DecodePod(*kube::ParseOnThread(pod.dump())));
+    child_.ready = 0;
+    Put();
   }
   // As the waves see it after `later`.
-  Follower Look(Duration later, Followers* by = nullptr) {
-    const auto channels = (by == nullptr ? followers_ : *by).Of(airlock_, kNow + later);
-    EXPECT_EQ(channels.size(), 1);
-    return channels.at("web").at(0);
-  }
+  Follower Look(Duration later = 0s) { return followers_.Of(airlock_, kNow + later).at("web").at(0); }
 
   cache::Caches caches_;
-  workload::ReleaseBook book_;
-  Followers followers_{caches_, book_};
+  Memory memory_;
+  Followers followers_{caches_, memory_};
   api::Airlock airlock_;
   api::TenantWorkload workload_ = workload::test::Workload();
-  api::Child child_ = [this] {
-    api::Child child = workload::test::ChildOf(workload_);
-    child.meta.resource_version = 0;  // for a store: the next
-    return child;
-  }();
+  api::Child child_ = workload::test::ChildOf(workload_);
 };
 
-TEST_F(FollowersTest, HowLongItIsReadyIsReadFromItsPods) {
-  PutPod(kNow - 1h);
-  EXPECT_TRUE(Look(0s).ready);
-  EXPECT_EQ(Look(1min).since, kNow - 1h);
-  Followers after_a_restart(caches_, book_);
-  EXPECT_EQ(Look(2min, &after_a_restart).since, kNow - 1h);
-  SetReady(false);
-  EXPECT_EQ(Look(5min).since, kNow + 5min);
-  SetReady(true);
-  PutPod(kNow + 6min);
-  EXPECT_EQ(Look(7min).since, kNow + 6min);
+TEST_F(FollowersTest, WhatItRunsIsReadFromItsDigests) {
+  child_.release = "web-2";
+  Put();
+  EXPECT_EQ(Look().runs, "web-1");
+  api::Release unapproved = Release('4');
+  unapproved.released_into.clear();
+  memory_.stores.releases.Put(unapproved);
+  SetImage('4');
+  EXPECT_EQ(Look().runs, "");
 }
 
-TEST_F(FollowersTest, ShortUnreadySpellsAddUp) {
-  EXPECT_TRUE(Look(0s).ready);
-  for (int crash = 0; crash < 2; ++crash) {
-    SetReady(false);
-    Look(crash * 6min + 1min);
-    SetReady(true);
-    Look(crash * 6min + 5min);
-  }
-  SetReady(false);
-  EXPECT_EQ(Look(13min).unready_before, 8min);
-  SetReady(true);
-  Look(14min);
-  EXPECT_EQ(Look(30min).unready_before, 0s) << "it has been ready for a while";
+TEST_F(FollowersTest, OnlyTheReleasesOwnContainersAreSuspects) {
+  const auto is_suspect = [&](const std::string& containers) {
+    PutPod((R"({"containerStatuses":)" + containers + "}").c_str());
+    return Look().obstacle == Obstacle::kNone;
+  };
+  const auto waiting = [](const std::string& why) {
+    return R"([{"name":"web","state":{"waiting":{"reason":)" + why + "}}}]";
+  };
+  EXPECT_TRUE(is_suspect(waiting(R"("CrashLoopBackOff")")));
+  EXPECT_TRUE(is_suspect(waiting(R"("ImagePullBackOff")")));
+  EXPECT_TRUE(is_suspect(
+      waiting(R"("CreateContainerConfigError","message":"container has runAsNonRoot and image will run as root")")));
+  EXPECT_FALSE(is_suspect(waiting(R"("CreateContainerConfigError","message":"secret db not found")")));
+  EXPECT_FALSE(is_suspect(waiting(R"("ContainerCreating")")));
+  EXPECT_FALSE(is_suspect(R"([{"name":"web","ready":true},{"name":"sidecar"}])"));
+  caches_.nodes.Put({.meta = {.key = {"", "node"}}, .taints = {{.key = "node.kubernetes.io/unreachable"}}});
+  EXPECT_FALSE(is_suspect("[]"));
+  EXPECT_TRUE(Look().moving);
+}
+
+TEST_F(FollowersTest, ATenantsDeadlineOfASecondFailsNoStartingPod) {
+  child_.past_deadline = true;
+  PutPod("{}");
+  EXPECT_FALSE(Look(2s).failed);
+  PutPod(R"({"containerStatuses":[{"name":"web","state":{"waiting":{"reason":"CrashLoopBackOff"}}}]})");
+  EXPECT_TRUE(Look(3s).failed);
+}
+
+TEST_F(FollowersTest, ACronJobProvesAReleaseOnceAJobSucceeded) {
+  workload_.kind = child_.kind = api::ChildKind::kCronJob;
+  caches_.workloads.Put(workload_);
+  PutPod(R"({"phase":"Failed"})");
+  EXPECT_TRUE(Look().idle);
+  PutPod(R"({"phase":"Succeeded"})");
+  EXPECT_FALSE(Look().idle);
 }
 
 // An autoscaler asks for more pods, say.
-TEST_F(FollowersTest, AChangeOfTheWorkloadBeginsNoSoakAnew) {
-  PutPod(kNow - 1h);
-  EXPECT_EQ(Look(0s).since, kNow - 1h);
+TEST_F(FollowersTest, AChangeOfTheWorkloadIsNotTheReleasesFault) {
+  EXPECT_TRUE(Look().ready);
   ++child_.meta.generation;
-  SetReady(false);
+  PutPod("{}");
   EXPECT_TRUE(Look(1min).changed);
-  child_.observed_generation = child_.meta.generation;
-  SetReady(true);
-  PutPod(kNow + 2min);
-  EXPECT_EQ(Look(3min).since, kNow - 1h);
-  EXPECT_EQ(Look(4min).since, kNow - 1h);
-  PutPod(kNow + 5min);
-  EXPECT_EQ(Look(6min).since, kNow + 5min) << "a pod was replaced between two looks";
 }
 
 TEST_F(FollowersTest, ItRemembersSinceWhenAWorkloadDoesNotTakeWhatItIsGiven) {
-  book_.Set(workload_.meta.key, "web-2");
+  memory_.book.Set(workload_.meta.key, "web-2");
   EXPECT_EQ(Look(0s).given_since, kNow);
   EXPECT_EQ(Look(3min).given_since, kNow);
-  book_.Set(workload_.meta.key, "web-3");
+  memory_.book.Set(workload_.meta.key, "web-3");
   EXPECT_EQ(Look(4min).given_since, kNow + 4min);
-  child_.release = "web-3";
-  Put();
-  EXPECT_EQ(Look(5min).given_since, WallTime{});
+  EXPECT_FALSE(Look(4min).arrived);
+  SetImage('3');
+  EXPECT_TRUE(Look(5min).arrived);
 }
 
 TEST_F(FollowersTest, OldPodsThatAStrategyLeavesAreNotUpdated) {
   child_.updated = 1;
   Put();
-  EXPECT_FALSE(Look(0s).updated);
+  EXPECT_FALSE(Look().updated);
 }
 
 TEST_F(FollowersTest, ThoseOfOtherAirlocksAndRegionsAreNotIts) {
@@ -120,7 +147,59 @@ TEST_F(FollowersTest, ThoseOfOtherAirlocksAndRegionsAreNotIts) {
   airlock_.region = "france";
   airlock_.meta.key.name = "other";
   EXPECT_THAT(followers_.Of(airlock_, kNow), IsEmpty());
-  EXPECT_THAT(followers_.InUse(), ElementsAre(::testing::Key("web-1"))) << "whoever it follows by now";
+  EXPECT_EQ(FindUser(Release('1'), caches_, memory_.stores), "acme/web") << "whoever it follows by now";
+}
+
+TEST_F(FollowersTest, ADigestThatAGoodReleaseSharesStaysAdmitted) {
+  memory_.stores.airlocks.Put(airlock_);
+  api::Release aborted = Release('4');
+  aborted.aborted = true;
+  aborted.images.push_back({"shared", "acme/web", Digest('1')});
+  memory_.stores.releases.Put(aborted);
+  const api::ReleaseAdmission admission = AdmissionPlanner(caches_, memory_.stores).Of("france");
+  EXPECT_THAT(admission.restricted, ::testing::ElementsAre(::testing::Key(Digest('4'))));
+  EXPECT_THAT(admission.released, ::testing::ElementsAre(Digest('1'), Digest('2'), Digest('3')));
+  EXPECT_EQ(FindUser(aborted, caches_, memory_.stores), "");
+}
+
+TEST_F(FollowersTest, ASharedDigestThatStillRunsAdmitsNoOther) {
+  api::Release aborted = Release('4'), next = Release('5');
+  aborted.aborted = true;
+  next.state = "Waiting";
+  next.images.push_back({"shared", "acme/web", Digest('4')});
+  for (const api::Release& one : {aborted, next}) memory_.stores.releases.Put(one);
+  SetImage('4');
+  PutPod("{}");
+  const api::ReleaseAdmission admission = AdmissionPlanner(caches_, memory_.stores).Of("france");
+  EXPECT_EQ(admission.running.at("acme"), admission.restricted.at(Digest('4')));
+  EXPECT_FALSE(admission.running.at("acme").contains(*admission.restricted.at(Digest('5')).begin()));
+}
+
+TEST_F(FollowersTest, ASidecarsRestartsAreNotTheReleases) {
+  Look();
+  PutPod(R"({"containerStatuses":[{"name":"web"},{"name":"sidecar","restartCount":5}]})");
+  EXPECT_FALSE(Look(1min).crashing);
+  PutPod(R"({"containerStatuses":[{"name":"web","restartCount":1}]})");
+  EXPECT_TRUE(Look(2min).crashing);
+}
+
+TEST_F(FollowersTest, PlainContainersAreMatchedByRepository) {
+  api::Release release = Release('2');
+  const auto written = [&](const std::string& image) {
+    child_.containers = {{"app", image, "initContainers/1"}};
+    const Json patch = ImagePatch(child_, MatchImages(child_, nullptr, release, memory_.stores), "sas.example:5000");
+    return patch.is_null() ? "" : patch[1]["value"].get<std::string>();
+  };
+  const std::string wanted = "sas.example:5000/acme/web@" + Digest('2');
+  EXPECT_EQ(written("acme/web"), wanted);
+  EXPECT_EQ(written("vendor.example:443/acme/web:1.0"), wanted);
+  EXPECT_EQ(written("localhost/acme/web:v1@" + Digest('1')), "sas.example:5000/acme/web:v1@" + Digest('2'));
+  EXPECT_EQ(written("other/acme/web"), "");
+  EXPECT_EQ(written(wanted), "");
+  EXPECT_EQ(ImageValues(release, "sas.example:5000").at("vendor.web.web.image"), wanted);
+  release.images.insert(release.images.begin(), {"worker", "acme/web", Digest('9')});
+  EXPECT_EQ(written("acme/web@" + Digest('1')), wanted) << "by the name of the image that it runs";
+  EXPECT_EQ(written("acme/web:1"), "") << "it could be either";
 }
 
 }  // namespace

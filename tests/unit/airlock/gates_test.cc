@@ -53,10 +53,29 @@ TEST(Gates, AWaveThatIsWellGoesOnAfterItsSoak) {
   EXPECT_EQ(channel.Running("1.0.0"), 1);
   channel.RunUntil(kStart + 1h + 5min);
   EXPECT_GT(channel.Running("1.0.0"), 1);
-  EXPECT_NEAR(channel.asked, 60, 2) << "once a minute, while it soaks";
+  EXPECT_NEAR(channel.asked, 63, 2) << "once a minute";
   channel.RunUntil(kStart + 4h);
   EXPECT_EQ(channel.StateOf("1.0.0"), State::kRolledOut);
-  EXPECT_NEAR(channel.asked, 60, 2);
+  EXPECT_NEAR(channel.asked, 122, 2) << "until the last wave is done";
+}
+
+TEST(Gates, AnEarlierWavesBadAnswerStopsLaterWaves) {
+  Simulation channel = GatedAfterOneRelease();
+  channel.waves[0].gates[0].failures = 20;
+  channel.waves[1].max_unavailable = 1;
+  Begin(channel, "1.1.0");
+  channel.RunUntil(kStart + 5h + 2min + 30s);
+  ASSERT_EQ(channel.Running("1.1.0"), 2);
+  channel.monitoring = Always(kNo);
+  channel.RunUntil(kStart + 5h + 15min);
+  EXPECT_EQ(channel.Running("1.1.0"), 2);
+  EXPECT_THAT(channel.Of("1.1.0").before.message, HasSubstr("wave canary waits: gate errors says no"));
+  channel.monitoring = Always(kYes);
+  channel.RunUntil(kStart + 5h + 30min);
+  EXPECT_EQ(channel.Running("1.1.0"), 6);
+  channel.monitoring = Always(kNo);
+  channel.RunUntil(kStart + 7h);
+  EXPECT_EQ(channel.StateOf("1.1.0"), State::kWentBack);
 }
 
 TEST(Gates, ThreeBadAnswersInARowTakeTheReleaseBack) {

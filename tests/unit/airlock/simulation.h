@@ -27,7 +27,8 @@ class Simulation {
     std::string runs, given;
     WallTime changes{};  // when it is ready with what it was given last, or when it fell
     bool ready = true, made = true, failed = false, moving = false;
-    WallTime since = kStart;
+    WallTime since = kStart, given_since = kStart;
+    bool arrived = false;
   };
 
   explicit Simulation(std::vector<WaveRule> rules) : waves(std::move(rules)) {}
@@ -49,7 +50,8 @@ class Simulation {
   // One round: what the operator sees, the plan, and the plan carried out.
   void Round() {
     std::vector<Follower> followers;
-    for (const auto& [key, w] : workloads) {
+    for (auto& [key, w] : workloads) {
+      w.arrived = w.arrived || w.ready;
       followers.push_back({.key = key,
                            .wave = w.wave,
                            .made = w.made,
@@ -58,7 +60,10 @@ class Simulation {
                            .ready = w.ready,
                            .since = w.since,
                            .failed = w.failed,
-                           .moving = w.moving});
+                           .moving = w.moving,
+                           .given_since = w.given_since,
+                           .idle = !w.ready,
+                           .arrived = w.arrived});
     }
     const ChannelPlan plan = PlanChannel(waves, releases, followers, now);
     for (auto& release : releases) {
@@ -68,7 +73,7 @@ class Simulation {
     for (const auto& [key, release] : plan.give) {
       Workload& workload = workloads.at(key);
       workload.given = release;
-      if (release == workload.runs) continue;
+      if (release.empty() || release == workload.runs) continue;
       ASSERT_TRUE(Of(release.substr(4)).admitted) << key.ToString() << " would run " << release;
       LookForSkippedSoaks(workload.wave, release);
       workload = {.wave = workload.wave,
@@ -76,7 +81,8 @@ class Simulation {
                   .given = release,
                   .changes = now + rollout,
                   .ready = false,
-                  .since = now};
+                  .since = now,
+                  .given_since = now};
     }
     look_again = plan.look_again;
     for (const Question& question : plan.ask) {
@@ -92,7 +98,7 @@ class Simulation {
       const auto down = std::ranges::count_if(workloads, [&](const auto& one) {
         return one.second.wave == i && !one.second.ready && !outage.contains(one.first);
       });
-      ASSERT_LE(down, waves[i].max_unavailable) << "wave " << waves[i].name;
+      ASSERT_LE(down, waves[i].max_unavailable.value) << "wave " << waves[i].name;
     }
   }
 
@@ -118,7 +124,7 @@ class Simulation {
     if (StateOf(release.substr(4)) == State::kRolledOut || !begun.emplace(wave, release).second) return;
     for (const auto& [key, w] : workloads) {
       if (w.wave >= wave || outage.contains(key)) continue;
-      ASSERT_TRUE(w.runs == release && w.ready && w.since + waves[w.wave].soak <= now)
+      ASSERT_TRUE(w.runs == release && w.ready && w.changes + waves[w.wave].soak <= now)
           << waves[wave].name << " gets " << release << " before " << key.ToString() << " has soaked";
     }
   }

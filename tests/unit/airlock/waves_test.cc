@@ -165,8 +165,8 @@ TEST(Waves, VersionsOnlyGrow) {
   EXPECT_EQ(channel.StateOf("8.1.0-rc1"), State::kSuperseded);
 }
 
-// Soak counts what was served without a break: whole for 10 minutes, broken for 5, whole again.
-TEST(Waves, ABreakBeginsTheSoakAnew) {
+// Ready for 10 minutes, one of two unready for 5, ready again.
+TEST(Waves, AShortOutageDoesNotRestartTheSoak) {
   Simulation channel = TwoWaves();
   channel.Release("1.0.0");
   channel.RunUntil(kStart + 14min);
@@ -176,13 +176,13 @@ TEST(Waves, ABreakBeginsTheSoakAnew) {
   workload.ready = false;
   workload.since = channel.now;
   channel.Round();
-  EXPECT_EQ(channel.Of("1.0.0").before.waves[0].state, WaveState::kUpdating);
+  EXPECT_EQ(channel.Of("1.0.0").before.waves[0].state, WaveState::kSoaking);
   channel.RunUntil(kStart + 19min);
   channel.outage.clear();
-  channel.RunUntil(kStart + 78min);
+  channel.RunUntil(kStart + 73min);
   EXPECT_EQ(channel.Of("1.0.0").before.waves[0].state, WaveState::kSoaking);
   EXPECT_EQ(channel.Running("1.0.0"), 2);
-  channel.RunUntil(kStart + 90min);
+  channel.RunUntil(kStart + 75min);
   EXPECT_GT(channel.Running("1.0.0"), 2);
 }
 
@@ -285,6 +285,26 @@ TEST(Waves, SoakCountsFromTheWavesStart) {
   EXPECT_EQ(look(kStart + 60min), State::kRolledOut);
 }
 
+TEST(Waves, AnUnchangedImageProvesNothingForANewOne) {
+  const Candidate release{.name = "2", .version = "2", .admitted = true};
+  const Follower web{.key = {"acme", "web"}, .made = true, .runs = "2", .ready = true, .proven_images = true};
+  const Follower worker{.key = {"acme", "worker"}, .made = true, .runs = "2", .ready = true, .idle = true};
+  EXPECT_EQ(PlanChannel({{"all"}}, {release}, {web, worker}, kStart).releases.at("2").state, State::kRollingOut);
+  EXPECT_EQ(PlanChannel({{"all"}}, {release}, {web}, kStart).releases.at("2").state, State::kRolledOut);
+}
+
+// It has no soakStarted.
+TEST(Waves, ASoakThatAnEarlierOperatorBeganKeepsItsEnd) {
+  Simulation channel = TwoWaves();
+  channel.Release("1.0.0");
+  channel.RunUntil(kStart + 50min);
+  const auto until = channel.Of("1.0.0").before.waves[0].soak_until;
+  ASSERT_TRUE(until);
+  channel.Of("1.0.0").before.waves[0].soak_started.reset();
+  channel.Round();
+  EXPECT_EQ(channel.Of("1.0.0").before.waves[0].soak_until, until);
+}
+
 TEST(Waves, ARestartOfTheOperatorCostsNoSoak) {
   Simulation channel = TwoWaves();
   channel.Release("1.0.0");
@@ -304,8 +324,7 @@ TEST(Waves, AWorkloadThatNeverGetsReadyIsLeftOut) {
   channel.Release("1.0.0");
   channel.RunUntil(kStart + 30min);
   EXPECT_EQ(channel.StateOf("1.0.0"), State::kRollingOut);
-  EXPECT_THAT(channel.Of("1.0.0").before.message,
-              HasSubstr("left out, see why its condition Ready is not True: acme/w0"));
+  EXPECT_THAT(channel.Of("1.0.0").before.message, HasSubstr("left out: acme/w0 (NotReady)"));
   channel.RunUntil(kStart + 26h);
   EXPECT_EQ(channel.StateOf("1.0.0"), State::kRolledOut);
   EXPECT_EQ(channel.Running("1.0.0"), 12);  // it has the images all the same

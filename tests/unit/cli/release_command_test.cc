@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/airlock/approval.h"
+#include "operator/cli/restore_plan.h"
 #include "src/crypto/key_file.h"
 #include "src/crypto/private_key.h"
 #include "tests/unit/kube/temp_dir.h"
@@ -65,6 +66,76 @@ TEST_F(ReleaseCommandTest, AnApprovalIsWhatTheOperatorCounts) {
   approval->envelope = *crypto::DecodeDsse(written_["spec"]["envelope"].dump());
   const std::vector<api::ReleaseApprovalPtr> all = {approval};
   EXPECT_TRUE(airlock::JudgeApprovals(subject_.release, subject_.airlock, "c1", all, kNow).enough);
+}
+
+TEST_F(ReleaseCommandTest, ApproveWarnsIfTheReleaseIsNotVerified) {
+  arguments_.key = dir_ / "office.pem";
+  subject_.release.status_json = R"({"conditions":[{"type":"Verified","status":"False","message":"not signed"}]})";
+  EXPECT_THAT(Run("approve").error, HasSubstr("warning: web-2.4.1 is not verified: not signed"));
+  subject_.release.status_json = R"({"conditions":[{"type":"Verified","status":"True"}]})";
+  EXPECT_THAT(Run("approve").error, ::testing::AllOf(HasSubstr("Cluster:  c1"), ::testing::Not(HasSubstr("warning"))));
+}
+
+TEST_F(ReleaseCommandTest, UrgencyIsSignedOnlyOnPurpose) {
+  arguments_.key = dir_ / "office.pem";
+  subject_.release.urgent = {.reason = "CVE"};
+  EXPECT_THAT(Run("approve").error, HasSubstr("Add --urgent"));
+  EXPECT_TRUE(written_.is_null());
+  arguments_.urgent = true;
+  EXPECT_THAT(Run("approve").error, HasSubstr("Urgent:   CVE (soak at most 10m0s)"));
+}
+
+TEST_F(ReleaseCommandTest, RollbackAbortsInAnOrderThatStartsNothingElse) {
+  std::vector<Json> releases;
+  for (const char* state : {"RolledOut", "RolledOut", "WentBack", "RolledOut", "RollingOut", "Waiting", "Pending"}) {
+    const std::string version = std::to_string(releases.size() + 1);
+    releases.push_back({{"metadata", {{"name", version}}},
+                        {"spec", {{"channel", "web"}, {"version", version}}},
+                        {"status", {{"state", state}}}});
+  }
+  std::string aborted;
+  world_.list = [&] { return releases; };
+  world_.patch = [&](const std::string& name, const Json&) -> Status {
+    aborted += name;
+    return {};
+  };
+  arguments_.channel = "web";
+  arguments_.to = "3";
+  EXPECT_THAT(Run("rollback").error, HasSubstr("give a version that has rolled out: 1, 2, 4"));
+  arguments_.to = "v1.0.0";
+  EXPECT_EQ(Run("rollback").exit_code, 0);
+  EXPECT_EQ(aborted, "6245");
+}
+
+TEST_F(ReleaseCommandTest, WatchShowsBarsUntilTheReleaseEnds) {
+  release_ = Json::parse(
+      R"({"status":{"state":"RollingOut","waves":[{"name":"canary","state":"Updating","updated":1,"total":2}]}})");
+  std::vector<std::string> shown;
+  world_.show = [&](const std::string& text) { shown.push_back(text); };
+  world_.wait = [&] {
+    release_["status"]["state"] = "WentBack";
+    return kNow;
+  };
+  arguments_.watch = true;
+  EXPECT_EQ(Run("describe").exit_code, 1);
+  EXPECT_THAT(shown, ::testing::ElementsAre(HasSubstr("[█████░░░░░░░░░░░░░░░]  25%  canary"), HasSubstr("WentBack")));
+}
+
+TEST_F(ReleaseCommandTest, ARestoreRefusesAMissingOrChangedRelease) {
+  arguments_.airlock = "vendor";
+  const airlock::History history = {{.release = "web-2.4.1",
+                                     .version = "2.4.1",
+                                     .state = airlock::State::kRolledOut,
+                                     .images = airlock::ImageNames(subject_.release)},
+                                    {.release = "web-2.5.0", .version = "2.5.0", .state = airlock::State::kWentBack}};
+  const auto plan = PlanRestore(arguments_, history, {subject_.release});
+  ASSERT_TRUE(plan);
+  EXPECT_TRUE(plan->releases.at(0).proven);
+  EXPECT_FALSE(plan->releases.at(1).proven);
+  EXPECT_THAT(PlanRestore(arguments_, history, {}).error().message, HasSubstr("is missing: apply it first"));
+  subject_.release.images[0].digest = "sha256:bb";
+  EXPECT_THAT(PlanRestore(arguments_, history, {subject_.release}).error().message,
+              HasSubstr("differs from the one in the history"));
 }
 
 TEST_F(ReleaseCommandTest, AStrangersKeyIsRefusedBeforeItSigns) {

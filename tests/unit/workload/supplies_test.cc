@@ -127,6 +127,8 @@ TEST_F(SuppliesTest, WhyNoReleaseWillComeIsSaid) {
 TEST_F(SuppliesTest, AnOwnImageServesUntilTheFirstRelease) {
   Update();
   workload_.template_json = R"({"spec":{"containers":[{"name":"app","image":"registry.example/own"}]}})";
+  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease")) << "the channel may have a newer image";
+  given_ = "";
   const auto supplied = Supply();
   EXPECT_FALSE(supplied.waits);
   EXPECT_EQ(Template(supplied)["spec"]["containers"][0]["image"], "registry.example/own");

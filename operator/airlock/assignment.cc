@@ -1,0 +1,194 @@
+#include "operator/airlock/assignment.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace rempart::airlock {
+namespace {
+
+// The operator writes a template in a moment. If it has not by then, something denies it, and no pod is disturbed.
+constexpr Duration kTimeToWrite = std::chrono::seconds(30);
+
+// A workload that is unready when its wave starts gets this long to recover: only then can it fail with the release.
+constexpr Duration kTimeToRecover = std::chrono::minutes(2);
+
+// In any wave: its namespace may have moved since.
+bool FailedWith(const PlannedRelease& release, const Follower& follower) {
+  return std::ranges::any_of(release.now.waves, [&](const WaveProgress& wave) { return HasFailed(follower, wave); });
+}
+
+// It has no pod to disturb, and was never assigned a release.
+bool IsStarting(const Follower& follower) {
+  return !follower.made || (follower.given.empty() && follower.idle && !follower.ready);
+}
+
+class WaveAssignment {
+ public:
+  WaveAssignment(const AssignmentInput& input, Deadlines& deadlines)
+      : in_(input),
+        deadlines_(deadlines),
+        wave_(input.current != nullptr ? input.current->StartedWave(input.rule.name) : nullptr) {}
+
+  void Run(ChannelPlan& plan) {
+    plan.due.push_back(Target(Follower{}));
+    int room = std::max(1, in_.rule.max_unavailable.Of(static_cast<int>(in_.followers.size())));
+    // Unavailable workloads that joined later hold up only each other: a tenant can create them without end.
+    const std::optional<WallTime> began = Began();
+    int newcomers = 0;
+    std::vector<std::pair<const Follower*, std::string>> queue;
+    std::map<std::string, bool> values_move;  // by namespace
+    for (const Follower* follower : in_.followers) {
+      const bool recovers = Recovers(*follower) && follower->given != in_.current->name();
+      if (recovers && follower->shares_values) values_move.try_emplace(follower->key.ns, false);
+      std::string target = recovers && !follower->shares_values ? Kept(*follower) : Target(*follower);
+      const bool gets_repair = wave_ != nullptr && target == in_.current->name() && target != follower->given &&
+                               follower->made && !follower->ready && follower->obstacle == Obstacle::kNone &&
+                               !follower->shares_values;
+      if (gets_repair || IsUnavailable(*follower)) {
+        if (JoinedLate(*follower, began))
+          ++newcomers;
+        else
+          --room;
+      }
+      // To replace the pods of an unready workload costs no availability, unless others must move with it.
+      const bool free = !follower->made || target == follower->runs || target == Kept(*follower) ||
+                        (!follower->ready && (!follower->shares_values || MustLeave(*follower)));
+      if (!free) {
+        queue.emplace_back(follower, std::move(target));
+        continue;
+      }
+      if (follower->shares_values && target != Kept(*follower)) values_move[follower->key.ns] = true;
+      plan.give[follower->key] = std::move(target);
+    }
+    // The oldest first: new workloads cannot keep others waiting.
+    std::ranges::stable_sort(queue, {}, [](const auto& one) { return one.first->joined; });
+    for (auto& [follower, target] : queue) {
+      const bool fits = room > (JoinedLate(*follower, began) ? newcomers : 0);
+      const bool moves = follower->shares_values ? values_move.try_emplace(follower->key.ns, fits).first->second : fits;
+      if (moves) --room;
+      plan.give[follower->key] = moves ? std::move(target) : Kept(*follower);
+    }
+  }
+
+ private:
+  // When this wave's rollout, or the channel's last rollback or catch-up, began.
+  std::optional<WallTime> Began() const {
+    if (wave_ != nullptr) return wave_->started;
+    std::optional<WallTime> began;
+    for (const PlannedRelease& one : in_.releases)
+      if (one.Withdrawn() || one.now.state == State::kRolledOut) began = std::max(began, one.now.since);
+    return began;
+  }
+
+  bool Recovers(const Follower& follower) {
+    if (wave_ == nullptr || !wave_->started || in_.current->release->urgent || follower.ready || IsStarting(follower) ||
+        follower.runs == in_.current->name() || MustLeave(follower))
+      return false;
+    return (follower.obstacle == Obstacle::kNone || follower.obstacle == Obstacle::kPodsMissing) &&
+           !deadlines_.Passed(std::min(follower.since, *wave_->started) +
+                              std::min(in_.rule.fail_after, kTimeToRecover));
+  }
+
+  const PlannedRelease* Find(const std::string& name) const {
+    const auto it = std::ranges::find(in_.releases, name, &PlannedRelease::name);
+    return it == in_.releases.end() ? nullptr : &*it;
+  }
+  const PlannedRelease* Present(const Follower& follower) const {
+    return Find(follower.given.empty() ? follower.runs : follower.given);
+  }
+
+  // The assignment that changes nothing. What a tenant wrote becomes one only if the release had reached its wave.
+  std::string Kept(const Follower& follower) const {
+    const PlannedRelease* present = Present(follower);
+    const bool reached = present != nullptr && (!follower.given.empty() || present->now.state == State::kRolledOut ||
+                                                present->StartedWave(in_.rule.name) != nullptr);
+    return reached ? present->name() : "";
+  }
+
+  bool MustLeave(const Follower& follower) const {
+    const PlannedRelease* present = Present(follower);
+    if (present == nullptr) return false;
+    const bool valid = present == in_.current || present->now.state == State::kRolledOut || present->InProgress();
+    return !valid || FailedWith(*present, follower) || (IsStarting(follower) && Kept(follower).empty());
+  }
+
+  std::string Target(const Follower& follower) const {
+    const auto in_window = [&](const PlannedRelease& one) {
+      return IsStarting(follower) || WindowIsOpen(in_.rule, *one.release);
+    };
+    if (wave_ != nullptr && !HasFailed(follower, *wave_) &&
+        (follower.runs == in_.current->name() || (in_.advances && in_window(*in_.current))))
+      return in_.current->name();
+    const PlannedRelease* baseline = FindBaseline(in_.releases, in_.current, follower, in_.rule);
+    if (baseline == nullptr) return Kept(follower);
+    const bool catches_up = baseline->name() != follower.given && baseline->NewerThan(Present(follower)) &&
+                            (follower.runs == baseline->name() || (!baseline->release->paused && in_window(*baseline)));
+    return catches_up || MustLeave(follower) ? baseline->name() : Kept(follower);
+  }
+
+  // Whether it counts against maxUnavailable. Each case ends by itself, whatever its tenant does.
+  bool IsUnavailable(const Follower& follower) {
+    const std::string& wanted = follower.given.empty() ? follower.runs : follower.given;
+    if (!follower.made || wanted.empty() || follower.ReadyWith(wanted)) return false;
+    const Duration fail_after = in_.rule.fail_after;
+    const bool is_current = wave_ != nullptr && wanted == in_.current->name();
+    if (follower.arrived)
+      return is_current && IsSuspect(follower, *wave_) && !JoinedLate(follower, wave_->started) &&
+             (follower.crashing ||
+              !deadlines_.Passed(std::max(follower.given_since, follower.progressed) + 2 * fail_after));
+    // Others wait once to see whether the release repairs it.
+    if (!follower.was_ready)
+      return is_current && !follower.given.empty() && follower.obstacle == Obstacle::kNone &&
+             !deadlines_.Passed(follower.given_since + fail_after);
+    if (follower.changed) return false;
+    if (follower.runs != wanted)
+      return !deadlines_.Passed(follower.given_since +
+                                (follower.owner_writes ? fail_after : std::min(fail_after, kTimeToWrite)));
+    // Its old pods go on running.
+    if (follower.obstacle == Obstacle::kPaused || follower.obstacle == Obstacle::kManualUpdate ||
+        follower.obstacle == Obstacle::kPodsDenied)
+      return false;
+    if (is_current)
+      if (const auto named = wave_->workloads.find(follower.key.ToString());
+          named != wave_->workloads.end() && named->second.standing == Standing::kBlocking)
+        return true;
+    return !deadlines_.Passed(follower.given_since + fail_after);
+  }
+
+  const AssignmentInput& in_;
+  Deadlines& deadlines_;
+  const WaveProgress* const wave_;  // of the current release, if it has started here
+};
+
+}  // namespace
+
+bool PlannedRelease::InProgress() const {
+  return !Withdrawn() && !IsFinal(now.state) && now.state != State::kPending &&
+         std::ranges::any_of(now.waves, [](const WaveProgress& wave) { return wave.state != WaveState::kWaiting; });
+}
+
+const WaveProgress* PlannedRelease::StartedWave(const std::string& wave) const {
+  const auto it = std::ranges::find(now.waves, wave, &WaveProgress::name);
+  return it == now.waves.end() || it->state == WaveState::kWaiting ? nullptr : &*it;
+}
+
+const PlannedRelease* FindBaseline(const std::vector<PlannedRelease>& newest_first, const PlannedRelease* current,
+                                   const Follower& follower, const WaveRule& rule) {
+  for (const PlannedRelease& one : newest_first) {
+    if (&one == current || one.Withdrawn() || FailedWith(one, follower)) continue;
+    if (one.now.state == State::kRolledOut) return &one;
+    // An urgent release overtook it after the whole wave had it.
+    const bool stays =
+        one.now.state == State::kSuperseded && (follower.given.empty() ? follower.runs : follower.given) == one.name();
+    const WaveProgress* wave = one.InProgress() || stays ? one.StartedWave(rule.name) : nullptr;
+    if (wave != nullptr && (wave->state == WaveState::kSoaking || wave->state == WaveState::kDone)) return &one;
+  }
+  return nullptr;
+}
+
+void AssignWave(const AssignmentInput& input, Deadlines& deadlines, ChannelPlan& plan) {
+  WaveAssignment(input, deadlines).Run(plan);
+}
+
+}  // namespace rempart::airlock

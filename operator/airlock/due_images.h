@@ -1,0 +1,45 @@
+// Keeps the ConfigMap rempart-images of each namespace: the images that are due there, as Helm and Flux read them.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "operator/airlock/stores.h"
+#include "operator/airlock/waves.h"
+#include "operator/cache/services.h"
+
+namespace rempart::airlock {
+
+// The ConfigMap's entries for a release, see docs/airlock-charts.md. Pure.
+kube::Labels ImageValues(const api::Release& release, const std::string& registry);
+
+// Its keys are {"", namespace}. Owned by AirlockControllers; thread-safe.
+class DueImages {
+ public:
+  DueImages(const cache::Services& services, const Stores& stores) : services_(services), stores_(stores) {}
+
+  // Takes the plan of a channel. Returns the namespaces to reconcile.
+  std::vector<std::string> Update(const api::Airlock& airlock, const std::string& channel,
+                                  const std::vector<Follower>& followers, const ChannelPlan& plan);
+  void Forget(const std::string& airlock);
+  Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
+
+ private:
+  struct Due {
+    std::string release;
+    bool create = false;  // a plain workload follows the channel there; else the tenant created the ConfigMap
+    bool operator==(const Due&) const = default;
+  };
+  using ByNamespace = std::map<std::string, Due>;
+  Status Apply(const std::string& ns, const Due& due, kube::ReconcileContext& context);
+
+  const cache::Services services_;
+  const Stores& stores_;
+  std::mutex mutex_;
+  std::map<std::pair<std::string, std::string>, ByNamespace> due_;  // guarded by mutex_; by airlock and channel
+};
+
+}  // namespace rempart::airlock

@@ -1,0 +1,189 @@
+#include "operator/airlock/follower_state.h"
+
+#include <algorithm>
+
+#include "operator/workload/health.h"
+
+namespace rempart::airlock {
+namespace {
+
+constexpr int kCrashesToFail = 3;
+// A tenant can set progressDeadlineSeconds to 1, which no pod meets.
+constexpr Duration kShortestDeadline = std::chrono::minutes(1);
+
+bool RunsJobs(const api::Child& child) {
+  return child.kind == api::ChildKind::kJob || child.kind == api::ChildKind::kCronJob;
+}
+int CountWanted(const api::Child& child) {
+  return child.kind == api::ChildKind::kDaemonSet ? child.replicas : child.wanted;
+}
+
+bool AllUpdated(const api::Child& child) {
+  return RunsJobs(child) ||
+         (child.observed_generation >= child.meta.generation && child.updated >= CountWanted(child) &&
+          (child.kind != api::ChildKind::kDeployment || child.replicas <= child.updated));
+}
+
+bool AllReady(const api::Child& child) {
+  if (RunsJobs(child)) return child.kind == api::ChildKind::kCronJob || child.complete;
+  return child.observed_generation >= child.meta.generation && child.ready >= CountWanted(child) &&
+         (child.manual_update || AllUpdated(child));
+}
+
+}  // namespace
+
+// Of the pods that have the release's images.
+struct FollowerState::PodSummary {
+  int ready = 0;
+  std::int32_t restarts = 0;
+  bool restarts_daily = false, succeeded = false, unschedulable = false;
+  const api::Pod* suspect = nullptr;  // the longest unready of those where an image of the release may be the cause
+  bool others = false, node_lost = false;  // of all pods
+};
+
+FollowerState::PodSummary FollowerState::Summarize(const FollowerObservation& observed) {
+  PodSummary summary;
+  for (const auto& [pod, node_lost] : observed.pods) {
+    const bool of_release = std::ranges::includes(pod->image_digests, observed.digests);
+    summary.succeeded = summary.succeeded || (of_release && pod->phase == api::Pod::Phase::kSucceeded);
+    if (pod->ended()) continue;
+    summary.node_lost = summary.node_lost || node_lost;
+    summary.others = summary.others || !of_release;
+    if (!of_release || pod->meta.deleting || node_lost) continue;
+    for (const auto& [digest, count] : pod->restarts) {
+      if (!std::ranges::binary_search(observed.digests, digest)) continue;
+      summary.restarts = std::max(summary.restarts, count);
+      const auto days = (observed.now - pod->meta.created) / std::chrono::days(1);
+      summary.restarts_daily = summary.restarts_daily || (count >= kCrashesToFail && count > days);
+    }
+    if (pod->ready) {
+      ++summary.ready;
+    } else if (pod->node.empty()) {
+      summary.unschedulable = summary.unschedulable || !pod->waiting.empty();
+    } else if (std::ranges::find_first_of(pod->unready_digests, observed.digests) != pod->unready_digests.end() &&
+               (summary.suspect == nullptr || pod->unready_since < summary.suspect->unready_since)) {
+      summary.suspect = pod;
+    }
+  }
+  return summary;
+}
+
+Obstacle FollowerState::FindObstacle(const api::Child& child, const PodSummary& pods, const Follower& follower) {
+  if (follower.ready) return follower.updated ? Obstacle::kNone : Obstacle::kManualUpdate;
+  if (pods.suspect != nullptr) return Obstacle::kNone;
+  if (child.paused) return Obstacle::kPaused;
+  if (pods.unschedulable) return Obstacle::kUnschedulable;
+  // With the strategy Recreate its old pods are gone, and it counts as unavailable.
+  return !child.refused.empty() && (child.ready > 0 || follower.arrived || !follower.was_ready)
+             ? Obstacle::kPodsDenied
+             : Obstacle::kPodsMissing;
+}
+
+void FollowerState::Observe(const FollowerObservation& observed, Follower& follower) {
+  const api::Child* child = observed.child;
+  const PodSummary pods = Summarize(observed);
+  follower.made = child != nullptr;
+  follower.ready = follower.made && AllReady(*child);
+  follower.updated = follower.made && AllUpdated(*child);
+  TrackAssignment(observed, pods, follower);
+  if (child != nullptr) {
+    follower.obstacle = FindObstacle(*child, pods, follower);
+    follower.moving = !follower.ready && pods.node_lost && pods.suspect == nullptr;
+    TrackCause(observed, pods, follower);
+    TrackFailure(observed, pods, follower);
+    runs_.job_ran = runs_.job_ran || pods.succeeded || child->complete;
+    follower.idle = RunsJobs(*child) ? !runs_.job_ran : pods.ready == 0;
+    template_hash_ = child->template_hash;
+  }
+  first_ = false;
+  made_ = follower.made;
+  ready_ = follower.ready;
+  restarts_daily_ = pods.restarts_daily;
+  restarts_ = pods.restarts;
+}
+
+void FollowerState::TrackAssignment(const FollowerObservation& observed, const PodSummary& pods, Follower& follower) {
+  const std::string& wanted = follower.given.empty() ? follower.runs : follower.given;
+  if (first_ || given_.release != wanted)
+    given_ = {.release = wanted,
+              .since = observed.now,
+              .was_ready = first_ ? existed_ && follower.made : ready_ && !follower.given.empty(),
+              .pods_wanted = follower.made ? CountWanted(*observed.child) : 0};
+  if (follower.made && given_.pods_wanted == 0) given_.pods_wanted = CountWanted(*observed.child);
+  // Scaling up is no progress: it could go on for ever.
+  if (const int ready = std::min(pods.ready, given_.pods_wanted);
+      follower.runs == wanted && ready > given_.pods_ready) {
+    given_.pods_ready = ready;
+    given_.progressed = observed.now;
+  }
+  given_.arrived = given_.arrived || follower.ReadyWith(wanted);
+  follower.given_since = given_.since;
+  follower.progressed = given_.progressed;
+  follower.was_ready = given_.was_ready;
+  follower.arrived = given_.arrived;
+}
+
+void FollowerState::TrackCause(const FollowerObservation& observed, const PodSummary& pods, Follower& follower) {
+  const api::Child& child = *observed.child;
+  const WallTime now = observed.now;
+  if (!made_ || runs_.release != follower.runs) {
+    const bool was_crashing = now < runs_.last_crash + observed.fail_after && restarts_ >= kCrashesToFail;
+    // After a restart: a rollout that changes no image of the release is somebody else's.
+    const bool others_rollout = !follower.updated && !pods.others && pods.ready > 0;
+    runs_ = {.release = follower.runs,
+             .unready_since = now,
+             .generation = child.meta.generation,
+             .changed = first_ ? !existed_ || others_rollout : made_ && (!ready_ || was_crashing),
+             .restarts_anyway = restarts_daily_};
+    restarts_ = pods.restarts;
+  } else if (child.template_hash != template_hash_) {
+    runs_.changed = true;
+    runs_.changed_until = now + observed.fail_after;
+    runs_.unready_since = now;
+  } else if (ready_ && !follower.ready) {
+    runs_.changed = child.meta.generation != runs_.generation || now < runs_.changed_until;
+    runs_.unready_since = now;
+  }
+  if (pods.restarts > restarts_) {
+    runs_.last_crash = now;
+    if (runs_.changed || now < runs_.changed_until) {
+      runs_.changed_until = now + observed.fail_after;
+      runs_.crashes = 0;
+    } else if (follower.arrived && !runs_.restarts_anyway && runs_.crashes++ == 0) {
+      runs_.first_crash = now;
+    }
+  }
+  if (follower.ready) {
+    runs_.changed = false;
+    runs_.generation = child.meta.generation;
+  }
+  follower.changed = runs_.changed;
+}
+
+// Time counts for each pod: a large workload always has one that is starting.
+void FollowerState::TrackFailure(const FollowerObservation& observed, const PodSummary& pods, Follower& follower) {
+  const WallTime now = observed.now;
+  follower.since = runs_.unready_since;
+  follower.crashing = runs_.crashes > 0 && now < runs_.last_crash + observed.fail_after;
+  follower.failed = follower.crashing && runs_.crashes >= kCrashesToFail &&
+                    runs_.last_crash - runs_.first_crash >= observed.fail_after;
+  if (pods.suspect == nullptr || follower.ready) {
+    if (runs_.suspect_since == WallTime{}) return;
+    if (runs_.suspect_since > given_.progressed) runs_.unready_before += now - runs_.suspect_since;  // not its start
+    runs_.suspect_since = {};
+    runs_.suspect_until = now;
+    return;
+  }
+  const bool same_pod = runs_.suspect == pods.suspect->meta.uid;
+  if (!same_pod || runs_.suspect_since == WallTime{}) {
+    if (!same_pod || now - runs_.suspect_until >= observed.fail_after) runs_.unready_before = {};
+    runs_.suspect = pods.suspect->meta.uid;
+    runs_.suspect_since = now;  // by our clock: it may have waited for a node or a volume until now
+  }
+  follower.since = runs_.suspect_since;
+  follower.unready_before = runs_.unready_before;
+  follower.failed = follower.failed || (workload::RolloutFailed(*observed.child) &&
+                                        (pods.suspect->failing || now - follower.since >= kShortestDeadline));
+}
+
+}  // namespace rempart::airlock

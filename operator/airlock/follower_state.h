@@ -1,0 +1,74 @@
+// What is remembered of one follower between two plans, to tell trouble that a release caused from other trouble. Owned
+// by Followers; not thread-safe. It is lost with the process: deadlines then begin again.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "operator/airlock/waves.h"
+#include "operator/api/observed.h"
+
+namespace rempart::airlock {
+
+struct FollowerPod {
+  const api::Pod* pod;
+  bool node_lost = false;
+};
+
+struct FollowerObservation {
+  const api::Child* child;               // null for none
+  std::span<const std::string> digests;  // of the release that it runs, as far as it uses them; sorted
+  std::span<const FollowerPod> pods;
+  Duration fail_after;
+  WallTime now;
+};
+
+class FollowerState {
+ public:
+  // `existed`: since before this process planned its airlock, so that its past is unknown.
+  explicit FollowerState(bool existed = false) : existed_(existed) {}
+
+  // Completes `follower`, whose `runs` and `given` are set, with its health.
+  void Observe(const FollowerObservation& observed, Follower& follower);
+
+ private:
+  struct PodSummary;
+  static PodSummary Summarize(const FollowerObservation& observed);
+  static Obstacle FindObstacle(const api::Child& child, const PodSummary& pods, const Follower& follower);
+  void TrackAssignment(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
+  void TrackCause(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
+  void TrackFailure(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
+
+  bool existed_, first_ = true;
+  // At the last observation.
+  bool made_ = false, ready_ = false, restarts_daily_ = false;
+  std::size_t template_hash_ = 0;
+  std::int32_t restarts_ = 0;
+
+  struct Assignment {
+    std::string release;
+    WallTime since{}, progressed{};
+    bool was_ready = false, arrived = false;
+    int pods_wanted = 0, pods_ready = 0;  // then, and the most since
+  } given_;
+
+  // Since its template has these images.
+  struct Running {
+    std::string release;
+    WallTime unready_since{};
+    std::int64_t generation = 0;  // when it was last ready
+    bool changed = false;
+    WallTime changed_until{};      // pods that a change made crash are ready for moments
+    bool restarts_anyway = false;  // it did with the images before
+    bool job_ran = false;
+    int crashes = 0;
+    WallTime first_crash{}, last_crash{};
+    std::string suspect;  // uid of the pod that was unready last
+    WallTime suspect_since{}, suspect_until{};
+    Duration unready_before{0};
+  } runs_;
+};
+
+}  // namespace rempart::airlock

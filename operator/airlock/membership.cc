@@ -1,0 +1,98 @@
+#include "operator/airlock/membership.h"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+namespace rempart::airlock {
+namespace {
+
+// In the order of api::ChildKind.
+constexpr std::array<std::string_view, 3> kPlainPrefixes = {"deployment/", "statefulset/", "daemonset/"};
+
+// A release may have several images of one repository. The container keeps the one of the name that it runs now, or
+// else gets the one of its own name.
+const api::ReleaseImage* MatchByRepository(const api::ContainerImage& container, const api::Release& release,
+                                           const Stores& stores) {
+  const std::string_view repository = api::ImageRepository(container.image), digest = api::ImageDigest(container.image);
+  std::vector<const api::ReleaseImage*> images;
+  for (const api::ReleaseImage& image : release.images) {
+    if (image.repository != repository) continue;
+    if (image.digest == digest) return &image;
+    images.push_back(&image);
+  }
+  if (images.size() < 2) return images.empty() ? nullptr : images.front();
+  std::string name = container.container;
+  for (const api::ReleasePtr& other : stores.ReleasedWith(digest))
+    if (other->channel == release.channel)
+      name = std::ranges::find(other->images, digest, &api::ReleaseImage::digest)->name;
+  const auto found = std::ranges::find(images, name, &api::ReleaseImage::name);
+  return found == images.end() ? nullptr : *found;
+}
+
+}  // namespace
+
+api::Language LanguageOf(const cache::Caches& caches, const std::string& region) {
+  const auto found = caches.regions.Get({"", region});
+  return found ? found->rules.language : api::Language::kEnglish;
+}
+
+RegionNamespaces::RegionNamespaces(const cache::Caches& caches, std::string region) : region_(std::move(region)) {
+  const auto found = caches.regions.Get({"", region_});
+  if (!found || found->rules.namespace_selector.empty()) return;
+  const auto json = ParseJson(found->rules.namespace_selector);
+  if (!json || json->empty()) return;
+  if (auto selector = kube::LabelSelector::Of(*json)) selector_ = *std::move(selector);
+}
+
+AirlockFinder::AirlockFinder(const cache::Caches& caches, const Stores& stores) : stores_(stores) {
+  auto all = stores.airlocks.List();
+  std::ranges::sort(all, {}, [](const api::AirlockPtr& one) { return one->meta.key; });
+  for (const api::AirlockPtr& one : all) airlocks_.emplace_back(one, RegionNamespaces(caches, one->region));
+}
+
+const api::Airlock* AirlockFinder::Find(const api::Child& child, const api::Namespace& ns) const {
+  const api::Subscription& wish = *child.subscription;
+  for (const auto& [airlock, namespaces] : airlocks_) {
+    const std::string& name = airlock->meta.key.name;
+    if ((!wish.airlock.empty() && wish.airlock != name) || !namespaces.Contains(ns)) continue;
+    for (const api::ContainerImage& container : child.containers)
+      if (stores_.ChannelHas(name, wish.channel, api::ImageRepository(container.image))) return airlock.get();
+  }
+  return nullptr;
+}
+
+kube::ObjectKey PlainKey(const api::Child& child) {
+  return {child.meta.key.ns,
+          std::string(kPlainPrefixes.at(static_cast<std::size_t>(child.kind))) + child.meta.key.name};
+}
+
+cache::ChildPtr FindPlain(const cache::Caches& caches, const kube::ObjectKey& key) {
+  for (std::size_t kind = 0; kind < kPlainPrefixes.size(); ++kind) {
+    if (!key.name.starts_with(kPlainPrefixes[kind])) continue;
+    auto child = caches.children[kind]->Get({key.ns, key.name.substr(kPlainPrefixes[kind].size())});
+    if (child && child->subscription) return child;
+  }
+  return nullptr;
+}
+
+std::vector<ImageMatch> MatchImages(const api::Child& child, const api::UpdateSource* update,
+                                    const api::Release& release, const Stores& stores) {
+  std::vector<ImageMatch> matches;
+  if (update == nullptr) {
+    for (const api::ContainerImage& container : child.containers)
+      if (const api::ReleaseImage* image = MatchByRepository(container, release, stores))
+        matches.push_back({&container, image});
+    return matches;
+  }
+  for (const api::UpdateSource::Image& one : update->images) {
+    const auto container = std::ranges::find(child.containers, one.container, &api::ContainerImage::container);
+    const auto image = std::ranges::find(release.images, one.image, &api::ReleaseImage::name);
+    if (container == child.containers.end() || image == release.images.end()) return {};
+    matches.push_back({&*container, &*image});
+  }
+  return matches;
+}
+
+}  // namespace rempart::airlock

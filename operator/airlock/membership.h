@@ -1,0 +1,56 @@
+// Which airlock a plain workload follows, and which of a release's images each container gets. Reads the stores; any
+// thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "operator/airlock/stores.h"
+#include "operator/cache/caches.h"
+
+namespace rempart::airlock {
+
+api::Language LanguageOf(const cache::Caches& caches, const std::string& region);
+
+// The namespaces of a region, by its selector at the time of construction. Immutable.
+class RegionNamespaces {
+ public:
+  RegionNamespaces(const cache::Caches& caches, std::string region);
+  bool Contains(const api::Namespace& ns) const {
+    return selector_ ? selector_->Matches(ns.labels) : ns.region == region_;
+  }
+
+ private:
+  std::string region_;
+  std::optional<kube::LabelSelector> selector_;
+};
+
+// The airlocks at the time of construction. Immutable; the stores outlive it.
+class AirlockFinder {
+ public:
+  AirlockFinder(const cache::Caches& caches, const Stores& stores);
+  // Of a workload with a subscription: the first of its region whose channel has one of its repositories, or null.
+  const api::Airlock* Find(const api::Child& child, const api::Namespace& ns) const;
+
+ private:
+  const Stores& stores_;
+  std::vector<std::pair<api::AirlockPtr, RegionNamespaces>> airlocks_;  // by name
+};
+
+// {"acme", "deployment/web"}: no TenantWorkload can have that name.
+kube::ObjectKey PlainKey(const api::Child& child);
+inline bool IsPlain(const kube::ObjectKey& follower) { return follower.name.contains('/'); }
+// The workload of such a key, if it has a subscription.
+cache::ChildPtr FindPlain(const cache::Caches& caches, const kube::ObjectKey& key);
+
+struct ImageMatch {
+  const api::ContainerImage* container;
+  const api::ReleaseImage* image;
+  bool Applied() const { return api::ImageDigest(container->image) == image->digest; }
+};
+// By `update` for a TenantWorkload's child, and then all or none. By repository if that is null.
+std::vector<ImageMatch> MatchImages(const api::Child& child, const api::UpdateSource* update,
+                                    const api::Release& release, const Stores& stores);
+
+}  // namespace rempart::airlock

@@ -1,0 +1,13 @@
+// Gauges of each Release's state and age, filled when the metrics are read.
+#pragma once
+
+#include "operator/airlock/stores.h"
+#include "src/base/clock.h"
+#include "src/base/metrics.h"
+
+namespace rempart::airlock {
+
+// `stores` and `clock` outlive the last read of `metrics`.
+void ExposeReleaseMetrics(const Stores& stores, const Clock& clock, Metrics& metrics);
+
+}  // namespace rempart::airlock

@@ -1,0 +1,39 @@
+// Verifies the signatures of each Release. Owned by AirlockControllers.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "operator/airlock/stores.h"
+#include "operator/airlock/verification.h"
+#include "operator/cache/caches.h"
+#include "src/kube/runner.h"
+
+namespace rempart::airlock {
+
+// Release -> Verifications: asks the registry, which may take its time, and wakes the airlock. Thread-safe.
+class ReleaseVerifier {
+ public:
+  ReleaseVerifier(Stores& stores, const cache::Caches& caches, Clock& clock, Verifications& verifications,
+                  std::function<void(const std::string&)> wake_airlock)
+      : stores_(stores),
+        caches_(caches),
+        clock_(clock),
+        verifications_(verifications),
+        wake_airlock_(std::move(wake_airlock)) {}
+  Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
+
+ private:
+  Stores& stores_;
+  const cache::Caches& caches_;
+  Clock& clock_;
+  Verifications& verifications_;
+  const std::function<void(const std::string&)> wake_airlock_;
+  std::mutex asking_;                          // held while a registry is asked
+  std::map<std::string, MonoTime> not_until_;  // under asking_; by airlock, whose registry did not answer
+};
+
+}  // namespace rempart::airlock

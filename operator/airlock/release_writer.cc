@@ -1,0 +1,107 @@
+#include "operator/airlock/release_writer.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/airlock/admission.h"
+#include "operator/airlock/membership.h"
+#include "src/base/log.h"
+#include "src/kube/apply.h"
+#include "src/kube/status.h"
+
+namespace rempart::airlock {
+
+Result<std::optional<Duration>> ReleaseWriter::Update(const api::Airlock& airlock, ReleaseFacts& facts, WallTime now,
+                                                      kube::ReconcileContext& context) {
+  const api::Release& release = *facts.release;
+  const std::string& name = release.meta.key.name;
+  NoticePlan plan = PlanNotices(
+      ReadNotices(release), HappenedTo(facts, ReadProgress(release)), airlock.recipients,
+      [&](const Notice& notice) { return outside_.StateOf(name, notice); }, now);
+  facts.notices = std::move(plan.notices);
+  if (auto written = Write(facts, PlanReleaseStatus(facts, now), context); !written)
+    return Fail(std::move(written).error());
+  for (const std::size_t i : plan.send) {
+    const Notice& notice = facts.notices[i];
+    const bool approval = notice.event == api::ToString(api::Happening::kApprovalNeeded);
+    const std::string& why = approval ? facts.approval.message : facts.progress.message;
+    outside_.Send(airlock, name, notice, NoticeDocument(notice, {release, facts.region, why}, facts.language));
+  }
+  return plan.look_again;
+}
+
+Status ReleaseWriter::Write(const ReleaseFacts& facts, ReleaseStatusPlan plan, kube::ReconcileContext& context) {
+  const api::Release& release = *facts.release;
+  std::uint64_t version = release.meta.resource_version;
+  if (!plan.patch.is_null()) {
+    const bool released = !release.released_into.empty();
+    auto written =
+        kube::PatchStatus(api_, api::kReleases, release.meta.key, version, std::move(plan.patch), context.stop());
+    if (!written && written.error().kind == ErrorKind::kNotFound) return {};  // gone meanwhile
+    if (!written) return Fail(std::move(written).error());
+    context.Wrote(stores_.releases, *written);
+    version = *written;
+    if (!released && facts.Admitted()) log::Info("a release was let in", {{"release", release.meta.key.name}});
+  }
+  for (auto& event : plan.events) events_.Record(std::move(event));
+  return plan.finalizer ? SetFinalizer(release, version, *plan.finalizer, context) : Status();
+}
+
+Status ReleaseWriter::UpdateOrphans(const api::Airlock* airlock, WallTime now, kube::ReconcileContext& context) {
+  const api::Language language = LanguageOf(caches_, airlock != nullptr ? airlock->region : "");
+  const std::string& name = context.key().name;
+  const std::string why = airlock == nullptr
+                              ? api::Say(language, "there is no Airlock {}", "il n'y a pas de sas (Airlock) {}", name)
+                              : api::Say(language, "Airlock {} cannot be used: {}",
+                                         "le sas (Airlock) {} est inutilisable : {}", name, airlock->invalid);
+  for (const api::ReleasePtr& release : stores_.ReleasesOf(name)) {
+    if (release->meta.deleting && release->has_finalizer && FindDependent(*release, caches_, stores_).empty())
+      if (auto done = SetFinalizer(*release, release->meta.resource_version, false, context); !done) return done;
+    Progress progress = ReadProgress(*release);
+    if (progress.state != State::kPending || release->meta.deleting) continue;
+    progress.attempt = release->attempt;
+    progress.message = why;
+    const ReleaseFacts facts{release,
+                             {Verification::kUnknown, why, true},
+                             {.message = why},
+                             std::move(progress),
+                             false,
+                             "",
+                             "",
+                             language,
+                             ReadNotices(*release)};
+    if (auto done = Write(facts, PlanReleaseStatus(facts, now), context); !done) return done;
+  }
+  return {};
+}
+
+Status ReleaseWriter::Delete(const ReleaseRecord& record, kube::ReconcileContext& context) {
+  const auto remove = [&](const kube::Resource& resource, const kube::Meta& meta) -> Status {
+    const Json options = {{"apiVersion", "v1"}, {"kind", "DeleteOptions"}, {"preconditions", {{"uid", meta.uid}}}};
+    auto reply = api_.Delete(resource, meta.key, options.dump(), context.stop());
+    if (!reply && reply.error().kind != ErrorKind::kNotFound) return Fail(std::move(reply).error());
+    return {};
+  };
+  // These first: nothing would lead to them afterwards.
+  for (const api::ReleaseApprovalPtr& approval : record.approvals)
+    if (auto removed = remove(api::kReleaseApprovals, approval->meta); !removed) return removed;
+  log::Info("retention deletes a release", {{"release", record.name()}});
+  return remove(api::kReleases, record.release->meta);
+}
+
+Status ReleaseWriter::SetFinalizer(const api::Release& release, std::uint64_t version, bool wanted,
+                                   kube::ReconcileContext& context) {
+  Json finalizers = release.others_finalizers;
+  if (wanted) finalizers.push_back(api::kRegionFinalizer);
+  const Json body = {
+      {"metadata", {{"resourceVersion", std::to_string(version)}, {"finalizers", std::move(finalizers)}}}};
+  auto reply =
+      api_.Patch(api::kReleases, release.meta.key, kube::PatchType::kMerge, body.dump(), false, context.stop());
+  if (!reply && reply.error().kind == ErrorKind::kNotFound) return {};
+  if (!reply) return Fail(std::move(reply).error());
+  if (const auto now_at = kube::ResourceVersionOf(reply->body); now_at && !release.meta.deleting)
+    context.Wrote(stores_.releases, *now_at);
+  return {};
+}
+
+}  // namespace rempart::airlock

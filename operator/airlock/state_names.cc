@@ -1,0 +1,60 @@
+// The states of waves.h as a status spells them.
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "operator/airlock/waves.h"
+
+namespace rempart::airlock {
+namespace {
+
+template <class E, std::size_t N>
+using Names = std::array<std::pair<E, std::string_view>, N>;
+
+constexpr Names<State, 10> kStates{{{State::kPending, "Pending"},
+                                    {State::kWaiting, "Waiting"},
+                                    {State::kRollingOut, "RollingOut"},
+                                    {State::kPaused, "Paused"},
+                                    {State::kRolledOut, "RolledOut"},
+                                    {State::kGoingBack, "GoingBack"},
+                                    {State::kWentBack, "WentBack"},
+                                    {State::kStopped, "Stopped"},
+                                    {State::kAborted, "Aborted"},
+                                    {State::kSuperseded, "Superseded"}}};
+constexpr Names<WaveState, 6> kWaveStates{{{WaveState::kWaiting, "Waiting"},
+                                           {WaveState::kEmpty, "Empty"},
+                                           {WaveState::kUpdating, "Updating"},
+                                           {WaveState::kSoaking, "Soaking"},
+                                           {WaveState::kDone, "Done"},
+                                           {WaveState::kBroken, "Broken"}}};
+constexpr Names<Standing, 3> kStandings{
+    {{Standing::kFailed, "Failed"}, {Standing::kBlocking, "Blocking"}, {Standing::kLeftOut, "LeftOut"}}};
+
+template <class E, std::size_t N>
+std::string_view NameOf(const Names<E, N>& names, E value) {
+  return std::ranges::find(names, value, &std::pair<E, std::string_view>::first)->second;
+}
+template <class E, std::size_t N>
+std::optional<E> ValueOf(const Names<E, N>& names, std::string_view text) {
+  const auto it = std::ranges::find(names, text, &std::pair<E, std::string_view>::second);
+  return it == names.end() ? std::nullopt : std::optional(it->first);
+}
+
+}  // namespace
+
+std::string_view ToString(State state) { return NameOf(kStates, state); }
+std::optional<State> ParseState(std::string_view text) { return ValueOf(kStates, text); }
+std::string_view ToString(WaveState state) { return NameOf(kWaveStates, state); }
+std::optional<WaveState> ParseWaveState(std::string_view text) { return ValueOf(kWaveStates, text); }
+std::string_view ToString(Standing standing) { return NameOf(kStandings, standing); }
+std::optional<Standing> ParseStanding(std::string_view text) { return ValueOf(kStandings, text); }
+
+bool IsFinal(State state) {
+  return state == State::kRolledOut || state == State::kWentBack || state == State::kStopped ||
+         state == State::kAborted || state == State::kSuperseded;
+}
+bool IsWithdrawn(State state) {
+  return state == State::kGoingBack || state == State::kWentBack || state == State::kAborted;
+}
+
+}  // namespace rempart::airlock

@@ -1,0 +1,166 @@
+#include "operator/airlock/status_json.h"
+
+#include <utility>
+
+#include "src/base/text.h"
+
+namespace rempart::airlock {
+namespace {
+
+Json GatesJson(const std::vector<GateProgress>& gates) {
+  Json list = Json::array();
+  for (const GateProgress& gate : gates) {
+    if (!gate.asked) continue;
+    Json one = {{"name", gate.name},
+                {"answer", ToString(gate.reply.verdict)},
+                {"wanted", gate.wanted},
+                {"asked", FormatTime(*gate.asked)}};
+    if (!gate.reply.value.empty()) one["value"] = gate.reply.value;
+    if (!gate.reply.message.empty()) one["message"] = CleanText(gate.reply.message, kMaxStatusMessage);
+    if (gate.failures > 0) one["failures"] = gate.failures;
+    list.push_back(std::move(one));
+  }
+  return list;
+}
+
+GatedSoak ReadGatedSoak(const Json& wave) {
+  GatedSoak soak;
+  if (const auto since = ParseTime(MemberText(wave, "heldSince"))) soak.held_since = *since;
+  if (const auto held = ParseDuration(MemberText(wave, "held"))) soak.held = *held;
+  const Json* gates = FindMember(wave, "gates");
+  if (gates == nullptr || !gates->is_array()) return soak;
+  for (const Json& one : *gates) {
+    GateProgress gate{
+        .name = MemberText(one, "name"),
+        .wanted = MemberText(one, "wanted"),
+        .reply = {ParseVerdict(MemberText(one, "answer")), MemberText(one, "value"), MemberText(one, "message")}};
+    if (const auto asked = ParseTime(MemberText(one, "asked"))) gate.asked = *asked;
+    gate.failures = MemberInt(one, "failures");
+    soak.gates.push_back(std::move(gate));
+  }
+  return soak;
+}
+
+}  // namespace
+
+int MemberInt(const Json& object, const char* name) {
+  const Json& member = ValueAt(object, {name});
+  return member.is_number_integer() ? member.get<int>() : 0;
+}
+
+std::optional<WallTime> MemberTime(const Json& object, const char* name) {
+  const auto time = ParseTime(MemberText(object, name));
+  return time ? std::optional(*time) : std::nullopt;
+}
+
+const Json& MemberList(const Json& object, const char* name) {
+  static const Json kNone = Json::array();
+  const Json& member = ValueAt(object, {name});
+  return member.is_array() ? member : kNone;
+}
+
+std::vector<std::string> MemberTexts(const Json& object, const char* name) {
+  std::vector<std::string> texts;
+  for (const Json& one : MemberList(object, name))
+    if (one.is_string()) texts.push_back(one.get<std::string>());
+  return texts;
+}
+
+std::vector<Notice> ReadNoticeList(const Json& status) {
+  std::vector<Notice> notices;
+  for (const Json& one : MemberList(status, "notices")) {
+    const auto state = ParseDelivery(MemberText(one, "state"));
+    const auto since = ParseTime(MemberText(one, "since"));
+    if (!state || !since) continue;
+    Notice notice{.event = MemberText(one, "event"),
+                  .to = MemberText(one, "to"),
+                  .attempt = MemberInt(one, "attempt"),
+                  .state = *state,
+                  .since = *since,
+                  .tries = MemberInt(one, "tries"),
+                  .message = MemberText(one, "message")};
+    if (const auto tried = ParseTime(MemberText(one, "tried"))) notice.tried = *tried;
+    notices.push_back(std::move(notice));
+  }
+  return notices;
+}
+
+Json NoticesJson(const std::vector<Notice>& notices) {
+  Json list = Json::array();
+  for (const Notice& notice : notices) {
+    Json one = {{"event", notice.event},
+                {"to", notice.to},
+                {"attempt", notice.attempt},
+                {"state", ToString(notice.state)},
+                {"since", FormatTime(notice.since)},
+                {"tries", notice.tries}};
+    if (notice.tried) one["tried"] = FormatTime(*notice.tried);
+    if (!notice.message.empty()) one["message"] = CleanText(notice.message, kMaxStatusMessage);
+    list.push_back(std::move(one));
+  }
+  return list;
+}
+
+Json WavesJson(const std::vector<WaveProgress>& waves) {
+  Json list = Json::array();
+  for (const WaveProgress& wave : waves) {
+    Json one = {{"name", wave.name}, {"state", ToString(wave.state)}, {"updated", wave.updated}, {"total", wave.total}};
+    if (wave.started) one["started"] = FormatTime(*wave.started);
+    if (wave.soak_until) one["soakUntil"] = FormatTime(*wave.soak_until);
+    if (wave.soak_started) one["soakStarted"] = FormatTime(*wave.soak_started);
+    for (const auto& [name, workload] : wave.workloads) {
+      Json entry = {{"name", name}, {"state", ToString(workload.standing)}, {"reason", workload.reason}};
+      if (!workload.runs.empty()) entry["runs"] = workload.runs;
+      one["workloads"].push_back(std::move(entry));
+    }
+    if (wave.unnamed > 0) one["unnamed"] = wave.unnamed;
+    if (!wave.excused.empty()) one["excused"] = wave.excused;
+    if (Json gates = GatesJson(wave.gated.gates); !gates.empty()) one["gates"] = std::move(gates);
+    if (wave.gated.held_since) one["heldSince"] = FormatTime(*wave.gated.held_since);
+    if (wave.gated.held > Duration::zero()) one["held"] = FormatDuration(wave.gated.held);
+    list.push_back(std::move(one));
+  }
+  return list;
+}
+
+std::vector<WaveProgress> ReadWaves(const Json& status) {
+  std::vector<WaveProgress> waves;
+  for (const Json& one : MemberList(status, "waves")) {
+    const auto state = ParseWaveState(MemberText(one, "state"));
+    if (!state) continue;
+    waves.push_back({.name = MemberText(one, "name"),
+                     .state = *state,
+                     .started = MemberTime(one, "started"),
+                     .soak_until = MemberTime(one, "soakUntil"),
+                     .updated = MemberInt(one, "updated"),
+                     .total = MemberInt(one, "total"),
+                     .excused = MemberTexts(one, "excused"),
+                     .gated = ReadGatedSoak(one),
+                     .soak_started = MemberTime(one, "soakStarted"),
+                     .unnamed = MemberInt(one, "unnamed")});
+    for (const Json& entry : MemberList(one, "workloads"))
+      if (const auto standing = ParseStanding(MemberText(entry, "state")))
+        waves.back().workloads[MemberText(entry, "name")] = {*standing, MemberText(entry, "reason"),
+                                                             MemberText(entry, "runs")};
+  }
+  return waves;
+}
+
+Json ApprovalsJson(const std::vector<ApprovalRecord>& records) {
+  Json list = Json::array();
+  for (const ApprovalRecord& record : records) {
+    Json& one = list.emplace_back(Json{{"name", record.name}});
+    if (!record.key.empty()) one["key"] = record.key;
+    if (record.at != WallTime{}) one["at"] = FormatTime(record.at);
+  }
+  return list;
+}
+
+std::vector<ApprovalRecord> ReadApprovals(const Json& status) {
+  std::vector<ApprovalRecord> records;
+  for (const Json& one : MemberList(status, "approvals"))
+    records.push_back({MemberText(one, "name"), MemberText(one, "key"), MemberTime(one, "at").value_or(WallTime{})});
+  return records;
+}
+
+}  // namespace rempart::airlock

@@ -1,0 +1,30 @@
+// The lists of a Release's status as JSON, and back. What cannot be read is left out. Pure; any thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "operator/airlock/approval.h"
+#include "operator/airlock/notices.h"
+#include "operator/airlock/waves.h"
+#include "src/base/json_members.h"
+
+namespace rempart::airlock {
+
+inline constexpr std::size_t kMaxStatusMessage = 1000;
+
+int MemberInt(const Json& object, const char* name);
+std::optional<WallTime> MemberTime(const Json& object, const char* name);
+const Json& MemberList(const Json& object, const char* name);
+std::vector<std::string> MemberTexts(const Json& object, const char* name);
+
+// Readers take the object that has the list.
+Json WavesJson(const std::vector<WaveProgress>& waves);
+std::vector<WaveProgress> ReadWaves(const Json& status);
+Json NoticesJson(const std::vector<Notice>& notices);
+std::vector<Notice> ReadNoticeList(const Json& status);
+Json ApprovalsJson(const std::vector<ApprovalRecord>& records);
+std::vector<ApprovalRecord> ReadApprovals(const Json& status);
+
+}  // namespace rempart::airlock

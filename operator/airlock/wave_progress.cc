@@ -1,0 +1,415 @@
+#include "operator/airlock/wave_progress.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+namespace rempart::airlock {
+namespace {
+
+using api::Say;
+
+// With more, the namespace fails as a whole: one tenant must not fill the status.
+constexpr int kMaxFailuresOfNamespace = 20;
+
+std::string NamespaceOfEntry(const std::string& entry) { return entry.substr(0, entry.find('/')); }
+
+bool IsExcused(const Follower& follower, const WaveProgress& wave) {
+  return follower.made && !follower.ready &&
+         (follower.changed || (!follower.arrived && JoinedLate(follower, wave.started)) ||
+          std::ranges::count(wave.excused, follower.key.ToString()) > 0);
+}
+
+class WaveStep {
+ public:
+  WaveStep(const WaveInput& input, WaveProgress before, Deadlines& deadlines)
+      : in_(input), rule_(input.rule), release_(input.release.name), wave_(std::move(before)), deadlines_(deadlines) {}
+
+  WaveResult Run() && {
+    if (Start()) {
+      RecordFailures();
+      CountWorkloads();
+      if (wave_.state == WaveState::kDone) {
+        Recheck();
+      } else if (wave_.state != WaveState::kBroken && in_.its_turn) {
+        Advance();
+      }
+    }
+    return {std::move(wave_), std::move(message_), std::move(ask_)};
+  }
+
+ private:
+  Duration SoakLength() const {
+    return in_.release.urgent ? std::min(rule_.soak, in_.release.urgent->soak) : rule_.soak;
+  }
+
+  // Whether the wave has started by now.
+  bool Start() {
+    if (wave_.state == WaveState::kWaiting) {
+      wave_.total = static_cast<int>(in_.followers.size());
+      if (!in_.its_turn || in_.held) return false;
+      message_ = WhyClosed();
+      if (!message_.empty()) return false;
+      wave_.state = WaveState::kUpdating;
+    }
+    // Earlier operators, and earlier CRDs, store only the end of a soak.
+    if (wave_.state == WaveState::kSoaking && !wave_.soak_started)
+      wave_.soak_started =
+          (wave_.soak_until ? *wave_.soak_until - SoakLength() : wave_.gated.held_since.value_or(deadlines_.second())) -
+          wave_.gated.held;
+    wave_.soak_until.reset();
+    if (!wave_.started && !in_.followers.empty()) wave_.started = deadlines_.second();
+    for (auto* time : {&wave_.started, &wave_.soak_started})
+      if (*time) *time = std::min(**time, deadlines_.second());  // the clock was set back
+    return true;
+  }
+
+  std::string WhyClosed() const {
+    if (WindowIsOpen(rule_, in_.release)) return {};
+    return Say(in_.language, "wave {} waits for its maintenance window{}",
+               "la vague {} attend sa fenêtre de maintenance{}", rule_.name,
+               rule_.window.changes ? fmt::format(" ({})", FormatTime(*rule_.window.changes)) : "");
+  }
+
+  bool Fails(const Follower& follower) {
+    if (follower.runs != release_) return false;
+    if (follower.ready) return follower.failed;
+    return IsSuspect(follower, wave_) &&
+           (follower.failed || deadlines_.Passed(follower.since + rule_.fail_after - follower.unready_before));
+  }
+
+  void RecordFailures() {
+    std::erase_if(wave_.workloads, [](const auto& one) { return one.second.standing != Standing::kFailed; });
+    const Follower* first = nullptr;
+    std::set<std::string> with_values;
+    for (const Follower* follower : in_.followers) {
+      const bool known = HasFailed(*follower, wave_);
+      if (!known && !Fails(*follower)) continue;
+      if (follower->shares_values) with_values.insert(follower->key.ns);
+      if (known) continue;
+      if (first == nullptr) first = follower;
+      Name(*follower, Standing::kFailed, follower->failed ? "RolloutFailed" : "NotReady");
+    }
+    for (const Follower* follower : in_.followers)
+      if (follower->shares_values && with_values.contains(follower->key.ns) && !HasFailed(*follower, wave_))
+        Name(*follower, Standing::kFailed, "SharesValues");
+    MergeFailures();
+    if (first == nullptr) return;
+    const auto namespaces = FailedNamespaces();
+    const bool all = wave_.state != WaveState::kDone && std::ranges::all_of(in_.followers, [&](const Follower* one) {
+                       const bool without_pods =
+                           one->idle && one->ready && (rule_.allow_no_pods || namespaces.contains(one->key.ns));
+                       return HasFailed(*one, wave_) || without_pods ||
+                              (one->runs == release_ && one->proven_images && !first->proven_images);
+                     });
+    const std::size_t failed = namespaces.size(), budget = Budget();
+    if (!all && failed <= budget) return;
+    wave_.state = WaveState::kBroken;
+    const std::string why = first->failed ? Say(in_.language, "its rollout failed", "son déploiement a échoué")
+                                          : Say(in_.language, "it is not ready for {}", "pas prête depuis {}",
+                                                FormatDuration(rule_.fail_after));
+    message_ = Say(in_.language, "wave {} broke: {}: {}", "la vague {} a échoué : {} : {}", rule_.name,
+                   first->key.ToString(), why);
+    if (budget == 0) return;
+    message_ += all ? Say(in_.language, " (every workload of the wave that ran it failed)",
+                          " (toutes les charges de la vague qui l'exécutaient ont échoué)")
+                    : Say(in_.language, " ({} namespaces failed, maxFailures allows {})",
+                          " ({} espaces de noms en échec, maxFailures en permet {})", failed, budget);
+  }
+
+  void MergeFailures() {
+    const int most = wave_.workloads.size() > kMaxNamedWorkloads ? 1 : kMaxFailuresOfNamespace;
+    const auto counts = FailedNamespaces();
+    std::erase_if(wave_.workloads, [&](const auto& one) { return counts.at(NamespaceOfEntry(one.first)) > most; });
+    for (const auto& [ns, count] : counts)
+      if (count > most) wave_.workloads[ns + "/*"] = {Standing::kFailed, "NotReady", ""};
+  }
+
+  std::map<std::string, int> FailedNamespaces() const {
+    std::map<std::string, int> counts;
+    for (const auto& [name, entry] : wave_.workloads)
+      if (entry.standing == Standing::kFailed) ++counts[NamespaceOfEntry(name)];
+    return counts;
+  }
+
+  std::size_t Budget() const {
+    auto namespaces = FailedNamespaces();  // also those that deleted their workloads since
+    for (const Follower* follower : in_.followers) namespaces.try_emplace(follower->key.ns);
+    return std::min<std::size_t>(rule_.max_failures.Of(static_cast<int>(namespaces.size())), kMaxNamedWorkloads);
+  }
+
+  void CountWorkloads() {
+    wave_.updated = wave_.total = wave_.unnamed = 0;
+    std::vector<std::string> excused;
+    // A workload whose images the release leaves unchanged proves nothing for those that get new ones.
+    const bool has_new_images = std::ranges::any_of(in_.followers, [&](const Follower* one) {
+      return !JoinedLate(*one, wave_.started) && one->runs == release_ && !one->proven_images;
+    });
+    for (const Follower* follower : in_.followers) {
+      if (HasFailed(*follower, wave_)) {
+        if (const auto it = wave_.workloads.find(follower->key.ToString()); it != wave_.workloads.end())
+          it->second.runs = follower->runs;
+        continue;
+      }
+      if (follower->runs == release_) {
+        if (IsExcused(*follower, wave_)) excused.push_back(follower->key.ToString());
+        running_ = running_ || ((!has_new_images || !follower->proven_images) && Proves(*follower));
+      }
+      Count(*follower);
+    }
+    wave_.excused = std::move(excused);
+  }
+
+  bool Proves(const Follower& follower) const {
+    if (follower.idle) return rule_.allow_no_pods && follower.ReadyWith(release_);
+    if (follower.ready || follower.moving || follower.obstacle != Obstacle::kNone)
+      return follower.updated || Arrived(follower);
+    // A pod of the release is unready. A suspect soon recovers or fails; an excused one could crash for ever.
+    return Arrived(follower) && IsSuspect(follower, wave_);
+  }
+
+  bool Arrived(const Follower& follower) const { return follower.arrived && follower.given == release_; }
+
+  void Count(const Follower& follower) {
+    ++wave_.total;
+    if (follower.ReadyWith(release_)) {
+      ++wave_.updated;
+      return;
+    }
+    const auto leave_out = [&](std::string reason) {
+      --wave_.total;
+      Name(follower, Standing::kLeftOut, std::move(reason));
+    };
+    if (Arrived(follower)) {
+      if (follower.runs != release_ || deadlines_.Passed(follower.since + rule_.fail_after))
+        leave_out(ReasonOf(follower, release_));
+      return;
+    }
+    if (wave_.soak_started || wave_.state == WaveState::kDone) return leave_out(ReasonOf(follower, release_));
+    const bool assigned = follower.given == release_ || follower.runs == release_;
+    // A suspect gets the time to fail first.
+    const bool may_fail =
+        follower.runs == release_ && IsSuspect(follower, wave_) &&
+        !deadlines_.Passed(std::max(follower.given_since, follower.progressed) + 2 * rule_.fail_after);
+    if (assigned && !may_fail && IsOverdue(follower, rule_, deadlines_)) return leave_out(ReasonOf(follower, release_));
+    if (assigned && IsSlowWithinBudget(follower)) return leave_out("Slow");
+    if (JoinedLate(follower, wave_.started)) return;
+    blocked_ = true;
+    if (assigned) Name(follower, Standing::kBlocking, ReasonOf(follower, release_));
+  }
+
+  // A tenant decides how slowly its pods are replaced.
+  bool IsSlowWithinBudget(const Follower& follower) {
+    if (follower.progressed <= follower.given_since + rule_.fail_after) return false;
+    auto spent = FailedNamespaces();
+    for (const std::string& ns : slow_) spent.try_emplace(ns);
+    spent.try_emplace(follower.key.ns);
+    if (spent.size() > Budget()) return false;
+    slow_.insert(follower.key.ns);
+    return true;
+  }
+
+  void Name(const Follower& follower, Standing standing, std::string reason) {
+    wave_.workloads[follower.key.ToString()] = {standing, std::move(reason), follower.runs};
+  }
+
+  void Advance() {
+    if (!wave_.soak_started && running_ && !blocked_) {
+      wave_.soak_started = deadlines_.second();
+      CountWorkloads();  // names those that it does not wait for
+    }
+    if (wave_.soak_started && running_) return Soak();
+    if (wave_.soak_started) {
+      if (!wave_.gated.held_since) wave_.gated.held_since = deadlines_.second();
+    } else {
+      wave_.state = wave_.updated < wave_.total ? WaveState::kUpdating : WaveState::kEmpty;
+    }
+    if (wave_.state == WaveState::kUpdating) {
+      message_ = Say(in_.language, "wave {}: {} of {} workloads are ready with it",
+                     "vague {} : {} charges sur {} sont prêtes avec elle", rule_.name, wave_.updated, wave_.total);
+      if (const std::string closed = WhyClosed(); !closed.empty()) message_ += "; " + closed;
+    } else if (in_.followers.empty()) {
+      message_ =
+          Say(in_.language, "wave {} has no workload, and so proves nothing: give one its labels, or take the wave out",
+              "la vague {} n'a aucune charge et ne prouve donc rien : donnez ses étiquettes à une charge, ou retirez "
+              "la vague",
+              rule_.name);
+    } else if (wave_.total == 0 || wave_.updated < wave_.total) {
+      message_ = Say(in_.language, "wave {} waits: no workload is ready with the release",
+                     "la vague {} attend : aucune charge n'est prête avec cette version", rule_.name);
+    } else {
+      message_ =
+          Say(in_.language,
+              "wave {} waits: no workload has ready pods with the release. Start one, or set the wave's allowNoPods",
+              "la vague {} attend : aucune charge n'a de pods prêts avec cette version. Lancez-en une, ou activez "
+              "allowNoPods",
+              rule_.name);
+    }
+  }
+
+  void Soak() {
+    wave_.state = WaveState::kSoaking;
+    const SoakLook look =
+        LookAtSoak(rule_.gates, Answers(), *wave_.soak_started, SoakLength(), deadlines_.now(), wave_.gated);
+    if (!Follow(look) || !look.until) return;
+    wave_.soak_until = look.until;
+    if (look.over && !in_.held && !AwaitSuspects(*look.until)) {
+      wave_.state = WaveState::kDone;
+      wave_.soak_until.reset();
+      return;
+    }
+    message_ = Say(in_.language, "wave {} soaks until {}", "vague {} en observation jusqu'au {}", rule_.name,
+                   FormatTime(*look.until));
+  }
+
+  // Pods that were unready when the soak ended either recover or fail.
+  bool AwaitSuspects(WallTime end) {
+    bool any = false;
+    for (const Follower* follower : in_.followers) {
+      if (follower->runs != release_ || HasFailed(*follower, wave_)) continue;
+      const bool suspect = follower->crashing || (IsSuspect(*follower, wave_) && follower->since <= end);
+      if (!suspect || deadlines_.Passed(end + rule_.fail_after)) continue;
+      Name(*follower, Standing::kBlocking, follower->crashing ? "Restarting" : "NotReady");
+      any = true;
+    }
+    return any;
+  }
+
+  void Recheck() {
+    const bool said_no =
+        std::ranges::any_of(wave_.gated.gates, [](const GateProgress& gate) { return gate.failures > 0; });
+    if (running_ || said_no)
+      Follow(RecheckGates(rule_.gates, Answers(), wave_.started.value_or(WallTime{}), deadlines_.now(), wave_.gated));
+  }
+
+  std::vector<GateAnswer> Answers() const {
+    std::vector<GateAnswer> answers;
+    for (const GateAnswer& answer : in_.release.answers)
+      if (answer.wave == rule_.name) answers.push_back(answer);
+    return answers;
+  }
+
+  // False if a gate broke the wave.
+  bool Follow(const SoakLook& look) {
+    if (const GateProgress* gate = look.broken_by) {
+      wave_.state = WaveState::kBroken;
+      message_ = Say(in_.language, "wave {} broke: gate {} said no {} times in a row: {}, and {} is wanted",
+                     "la vague {} a échoué : le contrôle {} a dit non {} fois de suite : {}, attendu : {}", rule_.name,
+                     gate->name, gate->failures, gate->reply.value, gate->wanted);
+      return false;
+    }
+    if (look.held_by != nullptr) message_ = WhyHeld(*look.held_by);
+    deadlines_.Add(look.look_again);
+    ask_ = look.ask;
+    return true;
+  }
+
+  std::string WhyHeld(const GateProgress& gate) const {
+    if (gate.reply.verdict == Verdict::kNo)
+      return Say(in_.language, "wave {} waits: gate {} says no: {}, and {} is wanted",
+                 "la vague {} attend : le contrôle {} dit non : {}, attendu : {}", rule_.name, gate.name,
+                 gate.reply.value, gate.wanted);
+    if (gate.reply.verdict == Verdict::kUnknown && gate.asked)
+      return Say(in_.language, "wave {} waits: gate {} could not tell: {}",
+                 "la vague {} attend : le contrôle {} n'a pas pu se prononcer : {}", rule_.name, gate.name,
+                 gate.reply.message);
+    return Say(in_.language, "wave {} waits until gate {} has answered", "la vague {} attend la réponse du contrôle {}",
+               rule_.name, gate.name);
+  }
+
+  const WaveInput& in_;
+  const WaveRule& rule_;
+  const std::string& release_;
+  WaveProgress wave_;
+  Deadlines& deadlines_;
+  bool blocked_ = false;        // a workload is still to be waited for
+  bool running_ = false;        // a workload proves the release
+  std::set<std::string> slow_;  // namespaces
+  std::string message_;
+  std::vector<std::string> ask_;
+};
+
+}  // namespace
+
+WaveResult AdvanceWave(const WaveInput& input, WaveProgress before, Deadlines& deadlines) {
+  return WaveStep(input, std::move(before), deadlines).Run();
+}
+
+bool WindowIsOpen(const WaveRule& rule, const Candidate& release) {
+  return rule.window.open || (release.admitted && release.urgent && release.urgent->ignore_windows);
+}
+
+bool JoinedLate(const Follower& follower, std::optional<WallTime> began) {
+  return began && follower.joined >= *began + std::chrono::seconds(1);  // a status has whole seconds
+}
+
+bool IsSuspect(const Follower& follower, const WaveProgress& wave) {
+  return follower.made && !follower.ready && !follower.moving && follower.obstacle == Obstacle::kNone &&
+         !IsExcused(follower, wave);
+}
+
+bool HasFailed(const Follower& follower, const WaveProgress& wave) {
+  if (wave.workloads.empty()) return false;
+  const auto it = wave.workloads.find(follower.key.ToString());
+  return (it != wave.workloads.end() && it->second.standing == Standing::kFailed) ||
+         wave.workloads.contains(follower.key.ns + "/*");
+}
+
+bool IsOverdue(const Follower& follower, const WaveRule& rule, Deadlines& deadlines) {
+  return deadlines.Passed(std::max(follower.given_since, follower.progressed) + rule.fail_after);
+}
+
+std::string ReasonOf(const Follower& follower, const std::string& release) {
+  if (follower.runs != release && follower.obstacle != Obstacle::kReverted) {
+    if (follower.given != release) return "Queued";
+    return follower.owner_writes ? "WaitsForOwner" : "ImageNotApplied";
+  }
+  if (follower.moving) return "NodeLost";
+  switch (follower.obstacle) {
+    case Obstacle::kPodsDenied:
+      return "PodsDenied";
+    case Obstacle::kUnschedulable:
+      return "Unschedulable";
+    case Obstacle::kPaused:
+      return "Paused";
+    case Obstacle::kManualUpdate:
+      return "ManualUpdate";
+    case Obstacle::kReverted:
+      return "ImageReverted";
+    case Obstacle::kPodsMissing:
+    case Obstacle::kNone:
+      break;
+  }
+  return "NotReady";
+}
+
+std::string ListWorkloads(const std::vector<WaveProgress>& waves, Standing standing) {
+  constexpr int kInMessage = 3;
+  std::string list;
+  int count = 0;
+  for (const WaveProgress& wave : waves)
+    for (const auto& [name, entry] : wave.workloads)
+      if (entry.standing == standing && ++count <= kInMessage)
+        list += fmt::format("{}{} ({})", list.empty() ? "" : ", ", name, entry.reason);
+  return count > kInMessage ? fmt::format("{}, … (+{})", list, count - kInMessage) : list;
+}
+
+void BoundLists(std::vector<WaveProgress>& waves) {
+  std::size_t excused = 0, named = 0;
+  for (WaveProgress& wave : waves) {
+    wave.excused.resize(std::min(wave.excused.size(), kMaxNamedWorkloads - excused));
+    excused += wave.excused.size();
+  }
+  for (const Standing standing : {Standing::kFailed, Standing::kBlocking, Standing::kLeftOut}) {
+    for (WaveProgress& wave : waves) {
+      const std::size_t limit = kMaxNamedWorkloads + (standing == Standing::kFailed ? named : 0);
+      wave.unnamed += static_cast<int>(std::erase_if(
+          wave.workloads, [&](const auto& one) { return one.second.standing == standing && ++named > limit; }));
+    }
+  }
+}
+
+}  // namespace rempart::airlock

@@ -1,0 +1,21 @@
+// The subcommands of `kubectl rempart release` that have files of their own. RunRelease calls them.
+#pragma once
+
+#include <string>
+
+#include "operator/cli/release_command.h"
+
+namespace rempart::cli {
+
+// release_view.cc
+CommandResult ListReleases(const ReleaseArguments& arguments, const ReleaseWorld& world);
+CommandResult DescribeRelease(const ReleaseArguments& arguments, const ReleaseWorld& world);
+CommandResult ShowHistory(const ReleaseArguments& arguments, const ReleaseWorld& world);
+// The text at this JSON pointer, safe to print on one line; "" where there is none.
+std::string TextAtPointer(const Json& object, const char* pointer);
+
+// release_sign.cc
+CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseWorld& world);
+CommandResult RestoreReleases(const ReleaseArguments& arguments, const ReleaseWorld& world);
+
+}  // namespace rempart::cli

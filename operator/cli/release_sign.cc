@@ -1,0 +1,260 @@
+// `release approve` and `restore`: what an approver signs.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "operator/airlock/approval.h"
+#include "operator/api/conditions.h"
+#include "operator/api/names.h"
+#include "operator/cli/release_actions.h"
+#include "operator/cli/restore_plan.h"
+#include "operator/cli/signing_key.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+#include "src/base/read_file.h"
+#include "src/kube/decode.h"
+#include "src/manifest/manifests.h"
+
+namespace rempart::cli {
+namespace {
+
+constexpr std::size_t kMaxReleaseFile = 16 * 1024 * 1024;
+constexpr std::size_t kMaxSignedText = 1000;
+constexpr std::size_t kMaxRestoreStatement = 90 * 1024;  // what a ReleaseApproval's payload holds
+constexpr Duration kLongest = std::chrono::hours(24) * 366;
+
+struct Signing {
+  crypto::PrivateKey key;
+  WallTime until;
+};
+
+std::expected<Signing, CommandResult> PrepareSigning(const ReleaseArguments& arguments, const ReleaseWorld& world) {
+  if (!arguments.from.empty() && !arguments.dry_run)
+    return std::unexpected(
+        Unusable("--from: nothing can be applied without the cluster: add --dry-run, and apply what is printed"));
+  const auto valid = ParseDuration(arguments.valid);
+  if (!valid || *valid < std::chrono::seconds(1) || *valid > kLongest)
+    return std::unexpected(Unusable("--valid: give a time of one second to a year, like 720h"));
+  auto key = SigningKey(arguments.key, arguments.passphrase_file, world.passphrase);
+  if (!key) return std::unexpected(Failed(key.error()));
+  return Signing{*std::move(key), std::chrono::floor<std::chrono::seconds>(world.now + *valid)};
+}
+
+struct ToSign {
+  std::string statement;
+  std::string name;   // with which the ReleaseApproval's begins
+  Json spec;          // without the envelope
+  std::string shown;  // follows "NAME approves "
+};
+
+CommandResult SignAndApply(ToSign what, const api::Airlock& airlock, const Signing& signing,
+                           const ReleaseArguments& arguments, const ReleaseWorld& world) {
+  if (!airlock.Usable()) return Failed(Error::Invalid(airlock.invalid));
+  const auto approver = std::ranges::find_if(
+      airlock.approvers, [&](const api::Approver& one) { return one.key.SameKey(signing.key.public_key()); });
+  if (approver == airlock.approvers.end())
+    return Failed(Error::Denied(
+        fmt::format("--key {}: is the key of no approver of airlock {}", arguments.key, airlock.meta.key.name)));
+  const auto envelope = crypto::SignDsse(std::string(airlock::kApprovalPayloadType), what.statement, signing.key);
+  if (!envelope) return Failed(envelope.error());
+  // Whoever approves a second time, for another attempt or a longer time, makes another object.
+  std::string name = fmt::format("{}.{}.{}", what.name.substr(0, 180), approver->name.substr(0, 40),
+                                 DigestOf(what.statement).substr(0, 8));
+  std::ranges::transform(name, name.begin(), [](char c) {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c == '_' ? '-' : c;
+  });
+  what.spec["envelope"] = crypto::EncodeDsse(*envelope);
+  const Json manifest = {{"apiVersion", api::kReleaseApprovals.ApiVersion()},
+                         {"kind", api::kReleaseApprovals.kind},
+                         {"metadata", {{"name", name}}},
+                         {"spec", std::move(what.spec)}};
+  const std::string said = approver->name + " approves " + what.shown;
+  if (arguments.dry_run) return {manifest.dump(2) + "\n", said, 0};
+  if (auto created = world.create(manifest); !created) return Failed(created.error());
+  return {"", said + fmt::format("releaseapproval.rempart.dev/{} created\n", name), 0};
+}
+
+std::string DescribeTerms(const api::Airlock& airlock, const std::string& cluster) {
+  std::string waves;
+  for (const api::Wave& wave : airlock.waves)
+    waves += fmt::format("{}{} (soak {})", waves.empty() ? "" : ", ", wave.name, FormatDuration(wave.soak));
+  return fmt::format(
+      "Cluster:  {}, region {}\nAirlock:  {}, registry {}, quorum {}\nWaves:    {}\nRules:    sha256:{}\n", cluster,
+      airlock.region, airlock.meta.key.name, airlock.registry, airlock.quorum, waves, airlock.rules_digest);
+}
+
+std::string WarnIfUnverified(const api::Release& release) {
+  std::string why = "the operator has not checked it yet";
+  const Json status = api::StatusBefore(release.status_json);
+  for (const Json& condition : api::ConditionsOf(status)) {
+    if (MemberText(condition, "type") != "Verified" || MemberText(status, "uid") != release.meta.uid) continue;
+    if (MemberText(condition, "status") == "True") return {};
+    why = TextAtPointer(condition, "/message");
+  }
+  return fmt::format("warning: {} is not verified: {}. The approval counts as soon as it is.\n", release.meta.key.name,
+                     why);
+}
+
+template <class T>
+Status Take(const Json& object, Result<T> (*decode)(kube::View), std::vector<T>& into) {
+  const auto view = kube::ParseOnThread(object.dump(-1, ' ', false, Json::error_handler_t::replace));
+  auto decoded = view ? decode(*view) : Fail(Error(view.error()));
+  if (!decoded) return Fail(std::move(decoded).error());
+  into.push_back(*std::move(decoded));
+  return {};
+}
+
+Result<ReleaseObjects> ReadReleaseObjects(std::string content, const std::string& file) {
+  manifest::NormalizeText(content);
+  ReleaseObjects read;
+  for (const manifest::DocumentText& document : manifest::SplitDocuments(content)) {
+    manifest::Manifests manifests = manifest::ReadDocument(document);
+    if (!manifests.problems.empty()) {
+      const auto& problem = manifests.problems.front();
+      return Fail(Error::Invalid(fmt::format("{}:{}: {}", file, problem.line, problem.message)));
+    }
+    for (const manifest::Manifest& manifest : manifests.objects) {
+      const Json& object = manifest.object;
+      const std::string kind = TextAtPointer(object, "/kind"), own = TextAtPointer(object, "/metadata/name");
+      Status taken;
+      if (kind == api::kReleases.kind) taken = Take(object, api::DecodeRelease, read.releases);
+      if (kind == api::kAirlocks.kind) taken = Take(object, api::DecodeAirlock, read.airlocks);
+      if (kind == api::kNamespaces.kind && own == "kube-system") read.cluster = TextAtPointer(object, "/metadata/uid");
+      if (!taken) return Fail(std::move(taken).error().While(fmt::format("{}:{}", file, manifest.LineOf(""))));
+    }
+  }
+  return read;
+}
+
+template <class T>
+const T* FindByName(const std::vector<T>& objects, const std::string& name) {
+  const auto it = std::ranges::find_if(objects, [&](const T& one) { return one.meta.key.name == name; });
+  return it == objects.end() ? nullptr : &*it;
+}
+
+// The output of `release history -o json`, or the Airlock as a backup has it.
+Result<airlock::History> ReadHistoryFile(const std::string& file, const std::string& name) {
+  auto content = ReadFile(file, kMaxReleaseFile);
+  if (!content) return Fail(std::move(content).error());
+  manifest::NormalizeText(*content);
+  Json entries = Json::array();
+  if (const auto list = ParseJson(*content, {.max_bytes = kMaxReleaseFile}); list && list->is_array()) {
+    for (const Json& entry : *list)
+      if (MemberText(entry, "airlock") == name) entries.push_back(entry);
+  } else {
+    const auto objects = ReadReleaseObjects(*std::move(content), file);
+    if (!objects) return Fail(Error(objects.error()));
+    if (const api::Airlock* saved = FindByName(objects->airlocks, name))
+      entries = ValueAt(api::StatusBefore(saved->status_json), {"history"});
+  }
+  airlock::History history = airlock::ReadHistory(entries);
+  if (history.empty())
+    return Fail(
+        Error::Invalid(fmt::format("--history {}: has no history of airlock {}: give the output of `release history -o "
+                                   "json`, or the Airlock with its status",
+                                   file, name)));
+  return history;
+}
+
+}  // namespace
+
+Result<ReleaseSubject> ReadReleaseSubject(std::string content, const std::string& file, const std::string& name) {
+  const auto objects = ReadReleaseObjects(std::move(content), file);
+  if (!objects) return Fail(Error(objects.error()));
+  const auto missing = [&](const std::string& what) {
+    return Fail(
+        Error::Invalid(fmt::format("{}: {} is not in it: kubectl get releases.rempart.dev/{} airlock/AIRLOCK "
+                                   "namespace/kube-system -o yaml gives all three",
+                                   file, what, name)));
+  };
+  const api::Release* release = FindByName(objects->releases, name);
+  if (release == nullptr) return missing("Release " + name);
+  const api::Airlock* airlock = FindByName(objects->airlocks, release->airlock);
+  if (airlock == nullptr) return missing("Airlock " + release->airlock);
+  if (objects->cluster.empty()) return missing("Namespace kube-system");
+  return ReleaseSubject{*release, *airlock, objects->cluster};
+}
+
+CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseWorld& world) {
+  const auto signing = PrepareSigning(arguments, world);
+  if (!signing) return signing.error();
+  auto subject = [&]() -> Result<ReleaseSubject> {
+    if (arguments.from.empty()) return world.subject(arguments.name);
+    auto content = ReadFile(arguments.from, kMaxReleaseFile);
+    if (!content) return Fail(std::move(content).error());
+    return ReadReleaseSubject(*std::move(content), arguments.from, arguments.name);
+  }();
+  if (!subject) return Failed(subject.error());
+  const auto& [release, airlock, cluster] = *subject;
+  if (!release.Usable()) return Failed(Error::Invalid(release.invalid));
+  const std::string& name = release.meta.key.name;
+  std::string shown = fmt::format("{} (version {} of channel {}) until {}:\n", name, release.version, release.channel,
+                                  FormatTime(signing->until));
+  for (const api::ReleaseImage& image : release.images) shown += fmt::format("  {}  {}\n", image.name, image.ref());
+  shown += fmt::format("Attempt:  {}\n{}", release.attempt, DescribeTerms(airlock, cluster));
+  if (const auto& urgent = release.urgent) {
+    const std::string terms =
+        fmt::format("{} (soak at most {}{})", Printable(urgent->reason, kMaxSignedText), FormatDuration(urgent->soak),
+                    urgent->ignore_windows ? ", also outside maintenance windows" : "");
+    // Whoever writes the Release must not get a short soak signed unnoticed.
+    if (!arguments.urgent)
+      return Failed(Error::Invalid(fmt::format("{} is urgent: {}. Add --urgent to sign that", name, terms)));
+    shown += "Urgent:   " + terms + "\n";
+  } else if (arguments.urgent) {
+    return Failed(Error::Invalid(fmt::format("--urgent: {} is not urgent: set its spec.urgent.reason first", name)));
+  }
+  return SignAndApply({airlock::ApprovalStatement(release, airlock, cluster, signing->until),
+                       name,
+                       {{"release", name}},
+                       shown + WarnIfUnverified(release)},
+                      airlock, *signing, arguments, world);
+}
+
+CommandResult RestoreReleases(const ReleaseArguments& arguments, const ReleaseWorld& world) {
+  const auto signing = PrepareSigning(arguments, world);
+  if (!signing) return signing.error();
+  const auto objects = [&]() -> Result<ReleaseObjects> {
+    if (arguments.from.empty()) return world.objects();
+    auto content = ReadFile(arguments.from, kMaxReleaseFile);
+    if (!content) return Fail(std::move(content).error());
+    return ReadReleaseObjects(*std::move(content), arguments.from);
+  }();
+  if (!objects) return Failed(objects.error());
+  const std::string& name = arguments.airlock;
+  const api::Airlock* airlock = FindByName(objects->airlocks, name);
+  if (airlock == nullptr) return Failed(Error::NotFound(fmt::format("there is no Airlock {}: apply it first", name)));
+  if (objects->cluster.empty())
+    return Failed(Error::Invalid(arguments.from + ": add the Namespace kube-system of the new cluster"));
+  const auto history = arguments.history.empty() ? airlock::History() : ReadHistoryFile(arguments.history, name);
+  if (!history) return Failed(history.error());
+  const auto plan = PlanRestore(arguments, *history, objects->releases);
+  if (!plan) return Failed(plan.error());
+
+  std::string shown = fmt::format("the restore of airlock {} until {}:\n", name, FormatTime(signing->until));
+  for (const airlock::RestoredRelease& one : plan->releases) {
+    shown += "  " +
+             Printable(fmt::format("{} (version {} of channel {}) {}", one.release, one.version, one.channel,
+                                   one.proven ? "may run everywhere, without a soak" : "stays out"),
+                       kMaxSignedText) +
+             "\n";
+    for (const std::string& image : one.images) shown += "    " + image + "\n";
+  }
+  shown += DescribeTerms(*airlock, objects->cluster);
+  for (const std::string& newer : plan->newer)
+    shown += fmt::format(
+        "warning: {} is newer, and is not restored. Workloads that have it are downgraded, unless you name it with "
+        "--proven.\n",
+        newer);
+  std::string statement = airlock::RestoreStatement(plan->releases, *airlock, objects->cluster, signing->until);
+  if (statement.size() > kMaxRestoreStatement)
+    return Failed(
+        Error::Invalid("the statement is too large for one approval: restore one --channel at a time, or name releases "
+                       "with --proven instead of --history"));
+  return SignAndApply({std::move(statement), "restore." + name, {{"restores", name}}, std::move(shown)}, *airlock,
+                      *signing, arguments, world);
+}
+
+}  // namespace rempart::cli

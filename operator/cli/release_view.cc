@@ -1,0 +1,212 @@
+// `release list`, `describe` and `history`.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <ranges>
+#include <utility>
+
+#include "operator/airlock/status_json.h"
+#include "operator/airlock/version.h"
+#include "operator/cli/release_actions.h"
+#include "src/base/printable.h"
+
+namespace rempart::cli {
+namespace {
+
+constexpr std::size_t kMaxReleaseText = 1000;
+
+const Json& List(const Json& object, const char* pointer) {
+  static const Json kNone = Json::array();
+  const Json::json_pointer at(pointer);
+  return object.contains(at) && object.at(at).is_array() ? object.at(at) : kNone;
+}
+
+std::string WavesOf(const Json& release) {
+  std::string text;
+  for (const Json& wave : List(release, "/status/waves")) {
+    text +=
+        fmt::format("{}{} {}", text.empty() ? "" : ", ", TextAtPointer(wave, "/name"), TextAtPointer(wave, "/state"));
+    if (TextAtPointer(wave, "/state") == "Updating")
+      text += fmt::format(" {}/{}", TextAtPointer(wave, "/updated"), TextAtPointer(wave, "/total"));
+  }
+  return text;
+}
+
+std::string ReleaseTable(const std::vector<std::vector<std::string>>& rows) {
+  std::vector<std::size_t> widths(rows.front().size());
+  for (const auto& row : rows)
+    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+  std::string table;
+  for (const auto& row : rows) {
+    std::string line;
+    for (std::size_t i = 0; i < row.size(); ++i) line += fmt::format("{:<{}}   ", row[i], widths[i]);
+    table += line.substr(0, line.find_last_not_of(' ') + 1) + "\n";
+  }
+  return table;
+}
+
+// "    gate errors: 0.2, wanted below 0.01: No, 2 in a row (asked 2026-01-01T00:00:00Z)"
+std::string DescribeGate(const Json& gate) {
+  const std::string value = TextAtPointer(gate, "/value"), failures = TextAtPointer(gate, "/failures"),
+                    why = TextAtPointer(gate, "/message");
+  return fmt::format("    gate {}: {}, wanted {}: {}{}{} (asked {})\n", TextAtPointer(gate, "/name"),
+                     value.empty() ? "no value" : value, TextAtPointer(gate, "/wanted"), TextAtPointer(gate, "/answer"),
+                     failures.empty() ? "" : fmt::format(", {} in a row", failures), why.empty() ? "" : ", " + why,
+                     TextAtPointer(gate, "/asked"));
+}
+
+// "[██████░░░░]  60%": the first half is its update, the second its soak.
+std::string ProgressBar(const Json& wave, WallTime now, bool color) {
+  constexpr int kCells = 20;
+  const std::string state = TextAtPointer(wave, "/state");
+  const auto begun = airlock::MemberTime(wave, "soakStarted"), until = airlock::MemberTime(wave, "soakUntil");
+  const int total = airlock::MemberInt(wave, "total");
+  double part = state == "Done" ? 1 : 0;
+  if ((state == "Updating" || state == "Broken") && total > 0) part = 0.5 * airlock::MemberInt(wave, "updated") / total;
+  if (state == "Soaking")
+    part = begun && until && *until > *begun
+               ? 0.5 + 0.49 * std::clamp(std::chrono::duration<double>(now - *begun) / (*until - *begun), 0.0, 1.0)
+               : 0.5;
+  std::string bar;
+  for (int cell = 1; cell <= kCells; ++cell) bar += cell <= part * kCells ? "█" : "░";
+  return fmt::format("[{}] {:>3.0f}%  ", Painted(state == "Broken" ? Ink::kBad : Ink::kGood, bar, color), part * 100);
+}
+
+std::string DescribeWave(const Json& wave, std::size_t most_workloads) {
+  std::string text =
+      fmt::format("{}  {}, {} of {} workloads are ready with it", TextAtPointer(wave, "/name"),
+                  TextAtPointer(wave, "/state"), TextAtPointer(wave, "/updated"), TextAtPointer(wave, "/total"));
+  if (const std::string until = TextAtPointer(wave, "/soakUntil"); !until.empty()) text += ", soaks until " + until;
+  text += "\n";
+  for (const Json& gate : List(wave, "/gates")) text += DescribeGate(gate);
+  const Json& workloads = List(wave, "/workloads");
+  const std::size_t shown = std::min(workloads.size(), most_workloads);
+  for (std::size_t i = 0; i < shown; ++i) {
+    const std::string runs = TextAtPointer(workloads[i], "/runs");
+    text +=
+        fmt::format("    {} {}: {}{}\n", TextAtPointer(workloads[i], "/state"), TextAtPointer(workloads[i], "/name"),
+                    TextAtPointer(workloads[i], "/reason"), runs.empty() ? "" : ", its template has " + runs);
+  }
+  if (const std::size_t more = workloads.size() - shown + airlock::MemberInt(wave, "unnamed"); more > 0)
+    text += fmt::format("    and {} more\n", more);
+  return text;
+}
+
+// `live`: the time of a view with progress bars, which has to fit a screen.
+std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool color) {
+  std::string text = fmt::format("{}: version {} of channel {}, through airlock {}\n",
+                                 TextAtPointer(release, "/metadata/name"), TextAtPointer(release, "/spec/version"),
+                                 TextAtPointer(release, "/spec/channel"), TextAtPointer(release, "/spec/airlock"));
+  text += fmt::format("State:     {}\n", TextAtPointer(release, "/status/state"));
+  if (const std::string why = TextAtPointer(release, "/status/message"); !why.empty())
+    text += "           " + why + "\n";
+  for (const Json& condition : List(release, "/status/conditions")) {
+    const std::string type = TextAtPointer(condition, "/type");
+    if (type != "Verified" && type != "Approved" && type != "Released") continue;
+    text += fmt::format("{:<10} {}: {}\n", type + ":", TextAtPointer(condition, "/status"),
+                        TextAtPointer(condition, "/message"));
+    if (type == "Verified")
+      for (const Json& key : List(release, "/status/keys"))
+        text += fmt::format("           image {} by key {} ({}){}\n", TextAtPointer(key, "/image"),
+                            TextAtPointer(key, "/name"), TextAtPointer(key, "/id"),
+                            ValueAt(key, {"trusted"}) == true ? "" : ", no longer accepted");
+    if (type == "Approved")
+      for (const Json& approval : List(release, "/status/approvals"))
+        text += fmt::format("           {}  {}\n", TextAtPointer(approval, "/at"), TextAtPointer(approval, "/name"));
+  }
+  if (const std::string why = TextAtPointer(release, "/spec/urgent/reason"); !why.empty())
+    text += "Urgent:    " + why + "\n";
+  text += "Images:\n";
+  for (const Json& image : List(release, "/spec/images"))
+    text += fmt::format("  {}  {}\n", TextAtPointer(image, "/name"), TextAtPointer(image, "/ref"));
+  if (!List(release, "/status/waves").empty()) text += "Waves:\n";
+  constexpr std::size_t kOnScreen = 5;
+  for (const Json& wave : List(release, "/status/waves"))
+    text += "  " + (live ? ProgressBar(wave, *live, color) : "") +
+            DescribeWave(wave, live ? kOnScreen : airlock::kMaxNamedWorkloads);
+  for (const Json& notice : List(release, "/status/notices")) {
+    text += fmt::format("Told:      {} of {}: {}", TextAtPointer(notice, "/to"), TextAtPointer(notice, "/event"),
+                        TextAtPointer(notice, "/state"));
+    if (const std::string why = TextAtPointer(notice, "/message"); !why.empty()) text += ", " + why;
+    text += "\n";
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string TextAtPointer(const Json& object, const char* pointer) {
+  const Json::json_pointer at(pointer);
+  if (!object.contains(at)) return {};
+  const Json& value = object.at(at);
+  if (value.is_string()) return Printable(value.get<std::string>(), kMaxReleaseText);
+  return value.is_number_integer() ? std::to_string(value.get<std::int64_t>()) : "";
+}
+
+CommandResult ListReleases(const ReleaseArguments& arguments, const ReleaseWorld& world) {
+  auto releases = world.list();
+  if (!releases) return Unusable(releases.error().message);
+  std::ranges::sort(*releases, [](const Json& a, const Json& b) {
+    const std::string left = TextAtPointer(a, "/spec/channel"), right = TextAtPointer(b, "/spec/channel");
+    return left != right
+               ? left < right
+               : airlock::CompareVersions(TextAtPointer(a, "/spec/version"), TextAtPointer(b, "/spec/version")) > 0;
+  });
+  if (arguments.format == "json") return {Json(*releases).dump(2) + "\n", "", 0};
+  if (releases->empty()) return {"", "the cluster has no Release\n", 0};
+  std::vector<std::vector<std::string>> rows = {{"NAME", "CHANNEL", "VERSION", "STATE", "WAVES"}};
+  for (const Json& one : *releases)
+    rows.push_back({TextAtPointer(one, "/metadata/name"), TextAtPointer(one, "/spec/channel"),
+                    TextAtPointer(one, "/spec/version"), TextAtPointer(one, "/status/state"), WavesOf(one)});
+  return {ReleaseTable(rows), "", 0};
+}
+
+CommandResult DescribeRelease(const ReleaseArguments& arguments, const ReleaseWorld& world) {
+  std::string shown;
+  for (WallTime now = world.now;; now = world.wait()) {
+    const auto found = world.get(arguments.name);
+    // A watch of hours outlasts a restart of the API server.
+    if (!found && (shown.empty() || found.error().kind != ErrorKind::kTransient))
+      return Unusable(found.error().message);
+    if (!arguments.watch) return {ReleaseText(*found, std::nullopt, false), "", 0};
+    const std::string text =
+        found ? ReleaseText(*found, now, world.page.color) : "error: " + found.error().message + "; trying again\n";
+    if (std::exchange(shown, text) != text) world.show(text);
+    if (!found || TextAtPointer(*found, "/status/observedGeneration") != TextAtPointer(*found, "/metadata/generation"))
+      continue;
+    if (const auto state = airlock::ParseState(TextAtPointer(*found, "/status/state"));
+        state && airlock::IsFinal(*state))
+      return {"", "", *state == airlock::State::kRolledOut ? 0 : 1};
+  }
+}
+
+CommandResult ShowHistory(const ReleaseArguments& arguments, const ReleaseWorld& world) {
+  const auto airlocks = world.airlocks();
+  if (!airlocks) return Unusable(airlocks.error().message);
+  Json entries = Json::array();
+  for (const Json& one : *airlocks) {
+    const std::string name = TextAtPointer(one, "/metadata/name");
+    if (!arguments.airlock.empty() && arguments.airlock != name) continue;
+    for (const Json& entry : List(one, "/status/history"))
+      if (entry.is_object() && (arguments.channel.empty() || arguments.channel == TextAtPointer(entry, "/channel")))
+        entries.emplace_back(entry)["airlock"] = name;
+  }
+  if (arguments.format == "json") return {entries.dump(2) + "\n", "", 0};
+  if (entries.empty()) return {"", "no release has ended yet\n", 0};
+  std::vector<std::vector<std::string>> rows = {
+      {"AIRLOCK", "CHANNEL", "VERSION", "STATE", "SINCE", "APPROVERS", "NOTE"}};
+  for (const Json& entry : std::views::reverse(entries)) {
+    std::string approvers, note = TextAtPointer(entry, "/message");
+    for (const Json& approval : List(entry, "/approvals"))
+      approvers += (approvers.empty() ? "" : ",") + TextAtPointer(approval, "/name");
+    if (const std::string urgent = TextAtPointer(entry, "/urgent"); !urgent.empty())
+      note += (note.empty() ? "urgent: " : "; urgent: ") + urgent;
+    rows.push_back({TextAtPointer(entry, "/airlock"), TextAtPointer(entry, "/channel"),
+                    TextAtPointer(entry, "/version"), TextAtPointer(entry, "/state"), TextAtPointer(entry, "/since"),
+                    approvers.empty() ? "-" : approvers, note});
+  }
+  return {ReleaseTable(rows), "", 0};
+}
+
+}  // namespace rempart::cli

@@ -1,0 +1,96 @@
+#include "operator/cli/restore_plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "operator/airlock/version.h"
+#include "src/base/printable.h"
+
+namespace rempart::cli {
+namespace {
+
+constexpr int kRestoredOfChannel = 5;
+
+using ReleasesByName = std::map<std::string, const api::Release*>;
+using RestoredByName = std::map<std::string, airlock::RestoredRelease>;
+
+airlock::RestoredRelease MakeRestored(const api::Release& release, bool proven) {
+  return {release.meta.key.name, release.channel, release.version,
+          release.attempt,       proven,          proven ? airlock::ImageNames(release) : std::vector<std::string>()};
+}
+
+Status AddFromHistory(const airlock::History& history, const std::string& channel, const ReleasesByName& present,
+                      RestoredByName& restored) {
+  std::map<std::string, const airlock::HistoryEntry*> latest;
+  for (const airlock::HistoryEntry& entry : history)
+    if (channel.empty() || entry.channel == channel) latest[entry.release] = &entry;
+  std::vector<const airlock::HistoryEntry*> entries;
+  entries.reserve(latest.size());
+  for (const auto& [name, entry] : latest) entries.push_back(entry);
+  std::ranges::stable_sort(
+      entries, [](const auto* a, const auto* b) { return airlock::CompareVersions(a->version, b->version) > 0; });
+  std::map<std::string, int> good;  // by channel
+  for (const airlock::HistoryEntry* entry : entries) {
+    if (good[entry->channel] == kRestoredOfChannel) continue;
+    const auto found = present.find(entry->release);
+    const api::Release* release = found == present.end() ? nullptr : found->second;
+    const std::string name = Printable(entry->release, 253);
+    if (entry->Failed())
+      restored.try_emplace(name, release != nullptr ? MakeRestored(*release, false)
+                                                    : airlock::RestoredRelease{name, entry->channel, entry->version});
+    if (entry->state != airlock::State::kRolledOut) continue;
+    const bool newest = good[entry->channel]++ == 0;
+    if (restored.contains(name) || (!newest && (release == nullptr || entry->images.empty()))) continue;
+    if (release == nullptr)
+      return Fail(
+          Error::NotFound(fmt::format("Release {} is the newest of its channel that rolled out, and is missing: apply "
+                                      "it first, or restore other channels with --channel",
+                                      name)));
+    if (release->version != entry->version || release->channel != entry->channel ||
+        airlock::ImageNames(*release) != entry->images)
+      return Fail(Error::Invalid(fmt::format(
+          "Release {} differs from the one in the history: check its images, then name it with --proven or --keep-out",
+          name)));
+    restored[name] = MakeRestored(*release, true);
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<RestorePlan> PlanRestore(const ReleaseArguments& arguments, const airlock::History& history,
+                                const std::vector<api::Release>& releases) {
+  ReleasesByName present;
+  for (const api::Release& release : releases)
+    if (release.airlock == arguments.airlock) present[release.meta.key.name] = &release;
+  RestoredByName restored;
+  for (const bool proven : {true, false}) {
+    for (const std::string& name : proven ? arguments.proven : arguments.keep_out) {
+      const auto found = present.find(name);
+      if (found == present.end())
+        return Fail(
+            Error::NotFound(fmt::format("airlock {} has no Release {}: apply it first", arguments.airlock, name)));
+      if (!restored.try_emplace(name, MakeRestored(*found->second, proven)).second)
+        return Fail(Error::Invalid(name + " is named twice: give it to --proven or to --keep-out, once"));
+    }
+  }
+  if (auto added = AddFromHistory(history, arguments.channel, present, restored); !added)
+    return Fail(std::move(added).error());
+  RestorePlan plan;
+  std::map<std::string, std::string> newest;  // proven version, by channel
+  for (const auto& [name, one] : restored) {
+    plan.releases.push_back(one);
+    if (one.proven && airlock::CompareVersions(one.version, newest[one.channel]) > 0) newest[one.channel] = one.version;
+  }
+  if (newest.empty()) return Fail(Error::Invalid("no release to restore: give --history, or name one with --proven"));
+  for (const auto& [name, release] : present)
+    if (!restored.contains(name) && newest.contains(release->channel) &&
+        airlock::CompareVersions(release->version, newest[release->channel]) > 0)
+      plan.newer.push_back(name);
+  return plan;
+}
+
+}  // namespace rempart::cli

@@ -182,6 +182,10 @@ python_tools() {
   say "$CACHE/python/$1-${hash:0:16}"
 }
 
+# Helm 4, from conda-forge; `hack/bootstrap helm4` installs it if there is micromamba.
+HELM4_VERSION=4.2.0
+helm4_dir() { say "$CACHE/conda/helm-$HELM4_VERSION"; }
+
 # pod_security_fixtures: where the pods are that Pod Security admission's own tests hold to the level restricted, in its
 # newest version: pass/*.yaml and fail/*.yaml, as hack/bootstrap takes them from the module that hack/control-plane pins
 pod_security_fixtures() { say "$(tools_dir)/pod-security-restricted"; }

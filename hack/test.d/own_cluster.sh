@@ -5,9 +5,9 @@ name=$1-$$
 state=$(mktemp -d "${TMPDIR:-/tmp}/rempart-$1.XXXXXX")
 operator=
 finish() {
-  local status=$?
+  local status=$? pid
   trap - EXIT
-  [[ -z $operator ]] || kill "$operator" 2>/dev/null || true
+  for pid in $operator ${registry_pid:-}; do kill "$pid" 2>/dev/null || true; done
   ((status == 0)) || tail -n 20 "$state/operator.log" 2>/dev/null || true
   "$ROOT/hack/cluster" down "$name" >/dev/null 2>&1 || true
   rm -rf "$state"
@@ -15,5 +15,23 @@ finish() {
 }
 trap finish EXIT
 trap 'exit 130' INT TERM
+
+# start_as_chart PROGRAM: the operator, with the service account of the installed chart
+start_as_chart() {
+  local account
+  account=$(kubectl get deployment rempart -n rempart-system -o 'jsonpath={.spec.template.spec.serviceAccountName}')
+  cp "$KUBECONFIG" "$state/kubeconfig"
+  kubectl --kubeconfig "$state/kubeconfig" config set-credentials operator \
+    --token="$(kubectl create token "$account" -n rempart-system --duration 1h)"
+  kubectl --kubeconfig "$state/kubeconfig" config set-context --current --user=operator
+  POD_NAMESPACE=rempart-system KUBECONFIG=$state/kubeconfig "$1" --leader-elect=false --metrics-addr 0 --health-addr 0 \
+    >>"$state/operator.log" 2>&1 &
+  operator=$!
+}
+kill_operator() {
+  kill -KILL "$operator"
+  wait "$operator" 2>/dev/null || true
+  operator=
+}
 
 becomes() { kubectl wait "$1" --for="jsonpath={$2}=$3" --timeout=60s "${@:4}"; }

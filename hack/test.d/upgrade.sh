@@ -34,14 +34,7 @@ if kubectl get customresourcedefinition airlocks.rempart.dev 2>/dev/null; then
   exit 1
 fi
 
-account=$(kubectl get deployment rempart -n rempart-system -o 'jsonpath={.spec.template.spec.serviceAccountName}')
-cp "$KUBECONFIG" "$state/kubeconfig"
-kubectl --kubeconfig "$state/kubeconfig" config set-credentials operator \
-  --token="$(kubectl create token "$account" -n rempart-system --duration 1h)"
-kubectl --kubeconfig "$state/kubeconfig" config set-context --current --user=operator
-POD_NAMESPACE=rempart-system KUBECONFIG=$state/kubeconfig "$ROOT/build/bin/rempart-operator" --leader-elect=false --metrics-addr 0 --health-addr 0 \
-  >"$state/operator.log" 2>&1 &
-operator=$!
+start_as_chart "$ROOT/build/bin/rempart-operator"
 
 kubectl wait sovereignregion/france --for=condition=Ready --timeout=60s
 kubectl apply -f "$state/crds/samples/workload-deployment.yaml"

@@ -347,7 +347,9 @@ TEST_F(DamagedResources, GetConditionsAndTheOthersAreLookedAfter) {
   // What the schema refuses can be deleted, but the server takes no finalizer off it: a region must be mended.
   for (const auto& [kind, name] : made_) {
     if (kind != &api::kRegions) continue;
-    const Json spec = MakeRegion(name, name, {name + "-a"})["spec"];
+    Json spec = MakeRegion(name, name, {name + "-a"})["spec"];
+    // The CRD cannot tell whether an unreadable spec had allow-lists, and asks to confirm their removal.
+    spec["unrestricted"] = {"access", "images", "keys", "network", "storage"};
     const Json patch = Json::array({{{"op", "add"}, {"path", "/spec"}, {"value", spec}}});
     const auto mended = cluster_.api().Patch(*kind, {"", name}, kube::PatchType::kJson, patch.dump(), false, {});
     EXPECT_TRUE(mended) << mended.error().ToString();

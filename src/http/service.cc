@@ -95,6 +95,8 @@ class TlsService final : public Service {
     }
     static std::int64_t Now() { return Clock::now().time_since_epoch().count(); }
 
+    // epoll hands the connection from one thread to the next, which the C++ memory model does not know of.
+    std::atomic<unsigned> handovers = 0;
     static constexpr std::int64_t kAtWork = std::numeric_limits<std::int64_t>::max();
     TlsService& service;
     const int fd;
@@ -193,6 +195,7 @@ class TlsService final : public Service {
 
   // On a thread of the crew.
   void Serve(Seat& seat, ServiceDesk& desk) {
+    seat.handovers.fetch_add(1, std::memory_order_acquire);
     seat.since = Seat::Now();
     bool goes_on = false;
     try {
@@ -200,8 +203,10 @@ class TlsService final : public Service {
     } catch (const std::exception& e) {  // out of memory
       log::Error("a connection failed", {{"peer", seat.peer}, {"error", e.what()}});
     }
+    const int fd = seat.fd;
+    seat.handovers.fetch_add(1, std::memory_order_release);
     // Where it goes on, another thread may have it from here.
-    if (!goes_on || !crew_.AwaitAgain(seat.fd, &seat)) Leave(seat);
+    if (!goes_on || !crew_.AwaitAgain(fd, &seat)) Leave(seat);
   }
 
   void Leave(Seat& seat) {

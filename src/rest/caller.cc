@@ -211,7 +211,11 @@ class SdkCaller final : public Caller {
     web::http::http_request request(call.method);
     request.set_request_uri(TargetOf(service, call));
     for (const auto& [name, value] : HeadersOf(call)) request.headers().add(name, value);
-    if (!call.json.empty()) request.set_body(call.json, "application/json");
+    if (!call.json.empty()) {
+      // As bytes: for a string, the library casts one stream type to another, which is undefined.
+      request.set_body(std::vector<unsigned char>(call.json.begin(), call.json.end()));
+      request.headers().set_content_type("application/json");
+    }
     request.set_response_stream(body.create_ostream());
     request.set_progress_handler([exchange, limit = call.max_answer_bytes, whole = call.json.size()](
                                      web::http::message_direction::direction way, utility::size64_t bytes) {

@@ -95,8 +95,9 @@ class TlsService final : public Service {
     }
     static std::int64_t Now() { return Clock::now().time_since_epoch().count(); }
 
-    // epoll hands the connection from one thread to the next, which the C++ memory model does not know of.
-    std::atomic<unsigned> handovers = 0;
+    // Held by the thread that serves the connection, until epoll has it again. epoll may wake the next thread before
+    // epoll_ctl returns, and that thread must not close the descriptor yet.
+    std::mutex serving;
     static constexpr std::int64_t kAtWork = std::numeric_limits<std::int64_t>::max();
     TlsService& service;
     const int fd;
@@ -169,7 +170,10 @@ class TlsService final : public Service {
     seat.place = std::prev(seats_.end());
     metrics_.connections.Set(static_cast<double>(seats_.size()));
     lock.unlock();
-    if (stop_.stop_requested() || !crew_.Await(fd, &seat)) Leave(seat);
+    std::unique_lock serving(seat.serving);
+    if (!stop_.stop_requested() && crew_.Await(fd, &seat)) return;
+    serving.unlock();
+    Leave(seat);
   }
 
   // Gives up a connection where there are too many. False: all are at work.
@@ -195,7 +199,7 @@ class TlsService final : public Service {
 
   // On a thread of the crew.
   void Serve(Seat& seat, ServiceDesk& desk) {
-    seat.handovers.fetch_add(1, std::memory_order_acquire);
+    std::unique_lock serving(seat.serving);
     seat.since = Seat::Now();
     bool goes_on = false;
     try {
@@ -203,10 +207,9 @@ class TlsService final : public Service {
     } catch (const std::exception& e) {  // out of memory
       log::Error("a connection failed", {{"peer", seat.peer}, {"error", e.what()}});
     }
-    const int fd = seat.fd;
-    seat.handovers.fetch_add(1, std::memory_order_release);
-    // Where it goes on, another thread may have it from here.
-    if (!goes_on || !crew_.AwaitAgain(fd, &seat)) Leave(seat);
+    if (goes_on && crew_.AwaitAgain(seat.fd, &seat)) return;
+    serving.unlock();
+    Leave(seat);
   }
 
   void Leave(Seat& seat) {

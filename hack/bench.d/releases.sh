@@ -51,7 +51,14 @@ say '| operator | releases | CPU for one change, median (ms) | quartiles |'
 say '|---|---|---|---|'
 measure 1
 kill_operator
-for ((n = 1; n < RELEASES; n++)); do ship "1.$n.0"; done
+for ((n = 1; n < RELEASES; n++)); do
+  digest=$(image "1.$n.0")
+  sign_image "$digest"
+  release_manifest "1.$n.0" "$digest"
+done | kubectl create -f - >/dev/null
+for ((n = 1; n < RELEASES; n++)); do
+  for who in security-office operations; do kubectl-rempart release approve "web-1.$n.0" --key "$state/$who.pem" >/dev/null 2>&1; done
+done
 start_as_chart "$ROOT/build/bin/rempart-operator" >/dev/null
 all_ended() { await_idle && [[ $(kubectl get releases.rempart.dev -o 'jsonpath={.items[*].status.state}') != *Pending* ]]; }
 wait_until 900 all_ended

@@ -40,8 +40,10 @@ sign_image() { # DIGEST
     '{schemaVersion: 2, layers: [{mediaType: "application/vnd.dev.cosign.simplesigning.v1+json", digest: $layer, size: $size,
       annotations: {"dev.cosignproject.cosign/signature": $signature}}]}' >"$registry/v2/acme/web/manifests/sha256-$1.sig"
 }
-release() { # VERSION DIGEST
-  kubectl apply -f - >/dev/null <<Y
+release() { release_manifest "$@" | kubectl apply -f - >/dev/null; } # VERSION DIGEST
+release_manifest() { # VERSION DIGEST
+  cat <<Y
+---
 apiVersion: rempart.dev/v1alpha1
 kind: Release
 metadata: {name: web-$1}

@@ -141,16 +141,19 @@ class TlsService final : public Service {
     const auto now = Clock::now();
     const std::int64_t idle = (now - options_.limits.idle_time).time_since_epoch().count();
     const std::int64_t mute = (now - options_.limits.request_time).time_since_epoch().count();
+    const std::int64_t unread = (now - kGrace).time_since_epoch().count();
     for (Seat& seat : seats_) {
-      if (!seat.given_up && seat.since < (seat.connection.has_tls() ? idle : mute)) GiveUp(seat, SHUT_RD);
+      if (seat.given_up && seat.since < unread) shutdown(seat.fd, SHUT_RDWR);
+      if (!seat.given_up && seat.since < (seat.connection.has_tls() ? idle : mute)) GiveUp(seat);
     }
     return !seats_.empty();
   }
 
-  void GiveUp(Seat& seat, int how) {
+  // An answer that is being sent still leaves, unless its client does not read it within kGrace.
+  void GiveUp(Seat& seat) {
     seat.given_up = true;
     ++given_up_;
-    shutdown(seat.fd, how);  // which makes it ready: the crew sees to the rest
+    shutdown(seat.fd, SHUT_RD);  // which makes it ready: the crew sees to the rest
   }
 
   // Out of descriptors, most likely.
@@ -193,7 +196,7 @@ class TlsService final : public Service {
       chosen = &seat;
       worst = claim;
     }
-    if (chosen != nullptr) GiveUp(*chosen, SHUT_RDWR);
+    if (chosen != nullptr) GiveUp(*chosen);
     return chosen != nullptr;
   }
 

@@ -162,11 +162,12 @@ TEST_P(Faults, EndInTheUndisturbedState) {
   const FaultCase& fault_case = Cases()[GetParam()];
   (void)Reference();  // before anything of this run is there
   Cluster cluster;
-  FaultProxy proxy(UpstreamOf(cluster));
   const std::uint64_t seed = 20261122 + GetParam();
   SeededRandom random(seed);
   std::atomic<int> left{fault_case.faults};
   std::map<std::string, int> ended;  // watches, by path
+  // After what its threads use, so that they are joined first.
+  FaultProxy proxy(UpstreamOf(cluster));
   proxy.SetDecide([&](const Exchange& exchange) {
     if (left <= 0) return Fault{};
     const Fault fault = fault_case.decide(random, exchange);

@@ -8,7 +8,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/../test.d/own_cluster.sh" bench-releases
 source "$(dirname "${BASH_SOURCE[0]}")/../test.d/supplier.sh"
 FOLLOWERS=1000 RELEASES=500 CHANGES=21
 
-cpu() { cat /proc/"$operator"/task/*/schedstat | awk '{sum += $1} END {printf "%.0f", sum / 1000}'; } # microseconds
+# Microseconds, of threads that have exited too. The process's CPU clock has the id ~pid << 3 | 2 (clock_getcpuclockid).
+cpu() { /usr/bin/python3 -SIc "import time; print(time.clock_gettime_ns(~$operator << 3 | 2) // 1000)"; }
 # Idleness has no event: a second in which it used next to no CPU.
 await_idle() {
   local before=0 now
@@ -26,7 +27,7 @@ measure() { # RELEASES
       await_idle
       say $(($(cpu) - before))
     done | sort -n | awk -v what="$("$program" --version) | $1" '{all[NR] = $1 / 1000}
-      END {printf "| %s | %.1f | %.1f to %.1f |\n", what, all[(NR + 1) / 2], all[int(NR / 4) + 1], all[NR - int(NR / 4)]}'
+      END {printf "| %s | %.1f | %.1f to %.1f |\n", what, all[(NR + 1) / 2], all[int(NR / 4) + 1], all[NR - int(NR / 4)]}' | tee -a "$state/rows"
   done
 }
 
@@ -63,3 +64,4 @@ start_as_chart "$ROOT/build/bin/rempart-operator" >/dev/null
 all_ended() { await_idle && [[ $(kubectl get releases.rempart.dev -o 'jsonpath={.items[*].status.state}') != *Pending* ]]; }
 wait_until 900 all_ended
 measure "$RELEASES"
+awk -F'|' '{if ($2 in first) printf "%.2f times the first figure (aim: at most 1.5):%s\n", $4 / first[$2], $2; else first[$2] = $4}' "$state/rows"

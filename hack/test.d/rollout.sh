@@ -170,6 +170,7 @@ fails_with RP-303 try run web --image="$(ref 1.2.1)" -n shop-a
 restore operations
 for version in 1.2.1 1.0.0; do state_of "$version" RolledOut; done
 for version in 1.1.0 1.3.0; do state_of "$version" Aborted; done
+wave_is 1.2.1 canary Done
 wait_until 30 try run web --image="$(ref 1.2.1)" -n shop-a
 [[ $(images_of shop-a) == "$(ref 1.2.1)" ]]
 kubectl rollout status deployment/shop -n shop-a --timeout=60s

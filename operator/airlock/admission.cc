@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "operator/airlock/membership.h"
+#include "operator/airlock/release_status.h"
 #include "operator/airlock/version.h"
 #include "operator/airlock/waves.h"
 #include "src/base/json_members.h"
@@ -34,13 +35,21 @@ struct Restriction {
   bool by_waves;            // else it is admitted nowhere
 };
 
+// Also if the airlock's waves have other names by now.
+bool PassedAllWaves(const api::Release& release) {
+  const Progress progress = ReadProgress(release);
+  return !progress.waves.empty() &&
+         std::ranges::all_of(progress.waves, [](const WaveProgress& wave) { return wave.state == WaveState::kDone; });
+}
+
 // Whether the release's wave had started there.
 bool HadReached(const Restriction& restriction, const std::string& ns_name, const cache::Caches& caches) {
   const auto ns = caches.namespaces.Get({"", ns_name});
   const api::AirlockPtr& airlock = restriction.airlock;
   return ns && airlock &&
          (!SelectsNamespaces(*airlock) ||
-          std::ranges::count(restriction.release->started_waves, EarliestWave(*airlock, *ns)) > 0);
+          std::ranges::count(restriction.release->started_waves, EarliestWave(*airlock, *ns)) > 0 ||
+          (!restriction.by_waves && PassedAllWaves(*restriction.release)));
 }
 
 // The namespaces where the digest runs although no wave admits it.

@@ -179,11 +179,14 @@ Candidate AirlockReconciler::MakeCandidate(const ReleaseRecord& record, const Pa
   Candidate candidate{record.name(), release.version, admitted,        release.paused,
                       aborted,       release.attempt, record.progress, outside_.AnswersOf(record.name()),
                       release.urgent};
-  if (record.restored)
-    candidate.before = {.state = State::kRolledOut,
-                        .attempt = release.attempt,
-                        .message = api::Say(pass.language, "restored: approvers signed that it had rolled out",
-                                            "restaurée : les approbateurs ont signé qu'elle était déployée")};
+  if (!record.restored) return candidate;
+  candidate.before = {.state = State::kRolledOut,
+                      .attempt = release.attempt,
+                      .message = api::Say(pass.language, "restored: approvers signed that it had rolled out",
+                                          "restaurée : les approbateurs ont signé qu'elle était déployée")};
+  // A later abort needs them: to name workloads, and to know where the release ran.
+  for (const WaveRule& rule : pass.rules)
+    candidate.before.waves.push_back({.name = rule.name, .state = WaveState::kDone});
   return candidate;
 }
 

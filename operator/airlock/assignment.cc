@@ -175,8 +175,15 @@ const WaveProgress* PlannedRelease::StartedWave(const std::string& wave) const {
 
 const PlannedRelease* FindBaseline(const std::vector<PlannedRelease>& newest_first, const PlannedRelease* current,
                                    const Follower& follower, const WaveRule& rule) {
+  const PlannedRelease* failed_with = nullptr;
+  bool has_withdrawn = false;
   for (const PlannedRelease& one : newest_first) {
-    if (&one == current || one.Withdrawn() || FailedWith(one, follower)) continue;
+    has_withdrawn = has_withdrawn || (one.Withdrawn() && (one.name() == follower.given || one.name() == follower.runs));
+    if (&one == current || one.Withdrawn()) continue;
+    if (FailedWith(one, follower)) {
+      if (failed_with == nullptr && one.now.state == State::kRolledOut) failed_with = &one;
+      continue;
+    }
     if (one.now.state == State::kRolledOut) return &one;
     // An urgent release overtook it after the whole wave had it.
     const bool stays =
@@ -184,7 +191,7 @@ const PlannedRelease* FindBaseline(const std::vector<PlannedRelease>& newest_fir
     const WaveProgress* wave = one.InProgress() || stays ? one.StartedWave(rule.name) : nullptr;
     if (wave != nullptr && (wave->state == WaveState::kSoaking || wave->state == WaveState::kDone)) return &one;
   }
-  return nullptr;
+  return has_withdrawn ? failed_with : nullptr;  // nobody stays on a withdrawn release
 }
 
 void AssignWave(const AssignmentInput& input, Deadlines& deadlines, ChannelPlan& plan) {

@@ -94,11 +94,10 @@ void WatchUsers(cache::Caches& caches, const Stores& stores, const kube::Waker& 
   }
 }
 
-void WakePlainFollowers(cache::Caches& caches, Memory& memory, const kube::Waker& follower) {
+void WakePlainFollowers(cache::Caches& caches, const kube::Waker& follower) {
   for (auto& children : caches.children) {
-    children->AddListener([follower, &memory](const auto& before, const auto& after) {
+    children->AddListener([follower](const auto& before, const auto& after) {
       const bool was = before && before->subscription, is = after && after->subscription;
-      if (was && (!is || before->meta.uid != after->meta.uid)) memory.book.Forget(PlainKey(*before));
       // After the airlock: the owner may have written the images of a release that has reached the wave.
       if (was || is) follower.After(2 * kSettles, PlainKey(Changed(before, after)));
     });
@@ -192,7 +191,8 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
   TellGates(services, memory);
   WatchUsers(services.caches, memory.stores, *wake_airlock_, services.AddController("release_users", users_));
   wake_follower_ = services.AddController("follower", images_, {.many_keys = true, .needs = needs.needs});
-  WakePlainFollowers(services.caches, memory, *wake_follower_);
+  ForgetDeletedFollowers(services.caches, memory);
+  WakePlainFollowers(services.caches, *wake_follower_);
   wake_due_images_ =
       services.AddController("due_images", due_images_, {.many_keys = true, .needs = {&memory.stores.config_maps}});
   memory.stores.config_maps.AddListener([this](const auto& before, const auto& after) {

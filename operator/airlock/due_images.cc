@@ -46,6 +46,9 @@ std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const st
   for (const auto& [ns, follower] : deciding) {
     const std::string& given = plan.give.at(follower->key);
     due[ns] = {given.empty() && !follower->owner_writes ? plan.due[follower->wave] : given, true};
+    // It waits for its turn in a rollback. After a restart the ConfigMap may be rolled back already.
+    if (const auto it = plan.releases.find(given); it != plan.releases.end() && IsWithdrawn(it->second.state))
+      due[ns].release.clear();
   }
   const RegionNamespaces of_region(services_.caches, airlock.region);
   for (const auto& map : stores_.config_maps.List()) {

@@ -29,7 +29,7 @@ bool IsLikelier(const api::Release& one, const api::Release& other, const std::s
 
 std::map<std::string, std::vector<Follower>> Followers::Of(const api::Airlock& airlock, WallTime now) {
   ++round_;
-  proven_.clear();
+  if (const auto seen = memory_.stores.releases.seen(); std::exchange(proven_version_, seen) != seen) proven_.clear();
   std::map<std::string, std::vector<Follower>> channels;
   for (const auto& one : caches_.workloads.List()) {
     if (!one->update || one->update->airlock != airlock.meta.key.name || one->meta.deleting) continue;
@@ -75,7 +75,12 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   Follower follower{
       .key = source.key, .wave = source.wave, .runs = tracked.runs, .given = tracked.given, .joined = tracked.joined};
   follower.proven_images =
-      std::ranges::all_of(tracked.digests, [this](const std::string& one) { return IsProvenImage(one); });
+      std::ranges::all_of(tracked.digests, [this](const std::string& one) { return !NewestProvenWith(one).empty(); });
+  if (follower.proven_images && !tracked.digests.empty()) {
+    const std::string& first = NewestProvenWith(tracked.digests.front());
+    if (std::ranges::all_of(tracked.digests, [&](const std::string& one) { return NewestProvenWith(one) == first; }))
+      follower.same_images_as = first;
+  }
   // After a restart, its status confirms that the operator wrote these images.
   if (!given && has_status && source.workload->release == follower.runs) follower.given = follower.runs;
 
@@ -136,9 +141,13 @@ bool Followers::NodeIsLost(const api::Pod& pod) const {
          (!pod.region.empty() && pod.region != node->region_label);
 }
 
-bool Followers::IsProvenImage(const std::string& digest) {
+const std::string& Followers::NewestProvenWith(const std::string& digest) {
   const auto [it, added] = proven_.try_emplace(digest);
-  if (added) it->second = AnyProven(memory_.stores.ReleasedWith(digest));
+  if (!added) return it->second;
+  api::ReleasePtr newest;
+  for (const api::ReleasePtr& one : memory_.stores.ReleasedWith(digest))
+    if (IsProven(*one) && (!newest || CompareVersions(one->version, newest->version) > 0)) newest = one;
+  if (newest) it->second = newest->meta.key.name;
   return it->second;
 }
 
@@ -154,6 +163,15 @@ void Followers::ForgetOthers(const api::Airlock& airlock) {
     if (planner == airlock.meta.key.name) memory_.book.Forget(one.first);
     return true;
   });
+}
+
+void ForgetDeletedFollowers(cache::Caches& caches, Memory& memory) {
+  for (auto& children : caches.children) {
+    children->AddListener([&memory](const auto& before, const auto& after) {
+      if (before && before->subscription && (!after || before->meta.uid != after->meta.uid))
+        memory.book.Forget(PlainKey(*before));
+    });
+  }
 }
 
 }  // namespace rempart::airlock

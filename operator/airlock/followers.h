@@ -46,14 +46,19 @@ class Followers {
   void FindRunning(const api::Airlock& airlock, const Source& source, const api::Release* given,
                    Tracked& tracked) const;
   bool NodeIsLost(const api::Pod& pod) const;
-  bool IsProvenImage(const std::string& digest);
+  const std::string& NewestProvenWith(const std::string& digest);  // "" if none has rolled out
   void ForgetOthers(const api::Airlock& airlock);
 
   const cache::Caches& caches_;
   Memory& memory_;
   std::uint64_t round_ = 0;
-  std::map<std::string, bool> proven_;  // by digest, for one round
+  std::map<std::string, std::string> proven_;  // NewestProvenWith, by digest
+  std::uint64_t proven_version_ = 0;           // of the releases' store
   std::unordered_map<kube::ObjectKey, Tracked, kube::ObjectKeyHash> tracked_;
 };
+
+// Drops the assignment of a plain workload when it is deleted. Call it before the watches begin. One that only loses
+// its label is dropped by the next plan: else a tenant could restart its deadlines between two plans, again and again.
+void ForgetDeletedFollowers(cache::Caches& caches, Memory& memory);
 
 }  // namespace rempart::airlock

@@ -114,10 +114,14 @@ History MergeHistory(History history, const History& entries) {
     const auto same = std::ranges::find_if(history, [&](const HistoryEntry& one) {
       return one.uid == entry.uid && one.release == entry.release && one.attempt == entry.attempt;
     });
-    if (same == history.end())
+    if (same == history.end()) {
       history.push_back(entry);
-    else
-      *same = entry;
+      continue;
+    }
+    // Nobody signs a change of spec.urgent after the attempt has ended.
+    std::string signed_reason = std::move(same->urgent);
+    *same = entry;
+    same->urgent = std::move(signed_reason);
   }
   std::ranges::stable_sort(history, {}, [](const HistoryEntry& one) { return std::tie(one.since, one.release); });
   TrimHistory(history);

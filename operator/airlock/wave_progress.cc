@@ -74,8 +74,13 @@ class WaveStep {
                rule_.window.changes ? fmt::format(" ({})", FormatTime(*rule_.window.changes)) : "");
   }
 
+  // Only then can its trouble be the release's fault.
+  bool ChangedByRelease(const Follower& follower) const {
+    return follower.runs == release_ && (in_.replaces.empty() || follower.same_images_as != in_.replaces);
+  }
+
   bool Fails(const Follower& follower) {
-    if (follower.runs != release_) return false;
+    if (!ChangedByRelease(follower)) return false;
     if (follower.ready) return follower.failed;
     return IsSuspect(follower, wave_) &&
            (follower.failed || deadlines_.Passed(follower.since + rule_.fail_after - follower.unready_before));
@@ -161,6 +166,10 @@ class WaveStep {
       Count(*follower);
     }
     wave_.excused = std::move(excused);
+    if (running_ || blocked_ || rule_.allow_no_pods || wave_.state == WaveState::kDone || !has_new_images) return;
+    for (const Follower* follower : in_.followers)
+      if (follower->ReadyWith(release_) && follower->idle && !follower->proven_images && !HasFailed(*follower, wave_))
+        Name(*follower, Standing::kBlocking, "NoPods");
   }
 
   bool Proves(const Follower& follower) const {
@@ -192,7 +201,7 @@ class WaveStep {
     const bool assigned = follower.given == release_ || follower.runs == release_;
     // A suspect gets the time to fail first.
     const bool may_fail =
-        follower.runs == release_ && IsSuspect(follower, wave_) &&
+        ChangedByRelease(follower) && IsSuspect(follower, wave_) &&
         !deadlines_.Passed(std::max(follower.given_since, follower.progressed) + 2 * rule_.fail_after);
     if (assigned && !may_fail && IsOverdue(follower, rule_, deadlines_)) return leave_out(ReasonOf(follower, release_));
     if (assigned && IsSlowWithinBudget(follower)) return leave_out("Slow");
@@ -269,7 +278,7 @@ class WaveStep {
   bool AwaitSuspects(WallTime end) {
     bool any = false;
     for (const Follower* follower : in_.followers) {
-      if (follower->runs != release_ || HasFailed(*follower, wave_)) continue;
+      if (!ChangedByRelease(*follower) || HasFailed(*follower, wave_)) continue;
       const bool suspect = follower->crashing || (IsSuspect(*follower, wave_) && follower->since <= end);
       if (!suspect || deadlines_.Passed(end + rule_.fail_after)) continue;
       Name(*follower, Standing::kBlocking, follower->crashing ? "Restarting" : "NotReady");

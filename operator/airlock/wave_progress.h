@@ -8,6 +8,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/airlock/deadlines.h"
@@ -24,6 +25,7 @@ struct WaveInput {
   bool its_turn = false;          // the waves before it are done
   bool held = false;              // it may neither start nor end
   api::Language language = api::Language::kEnglish;
+  std::string_view replaces{};  // the newest release that has rolled out; "" for none
 };
 
 struct WaveResult {

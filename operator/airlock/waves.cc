@@ -96,10 +96,11 @@ class Round {
     bool held = !waits.empty(), its_turn = true;
     std::vector<WaveProgress> waves;
     std::vector<Question> ask;
+    const std::string replaces = proven_ != nullptr ? proven_->name() : "";
     for (std::size_t i = 0; i < waves_.size(); ++i) {
       const WaveRule& rule = waves_[i];
       const WaveProgress* before = one.StartedWave(rule.name);
-      WaveResult result = AdvanceWave({rule, release, by_wave_[i], its_turn, held, language_},
+      WaveResult result = AdvanceWave({rule, release, by_wave_[i], its_turn, held, language_, replaces},
                                       before != nullptr ? *before : WaveProgress{.name = rule.name}, deadlines_);
       const bool done = result.progress.state == WaveState::kDone;
       held = held || (done && !result.message.empty());
@@ -162,7 +163,6 @@ class Round {
 
   // The channel's newest good release keeps saying who does not run it.
   void UpdateLeftOut(PlannedRelease& one) {
-    if (one.now.waves.empty()) return;  // it was restored
     RenameWorkloads(one, [&](const Follower& follower, bool was_named) -> std::optional<NamedWorkload> {
       if (follower.ReadyWith(one.name())) return std::nullopt;
       const bool behind = follower.given == one.name() && follower.runs != one.name();

@@ -79,6 +79,14 @@ TEST_F(FollowersTest, WhatItRunsIsReadFromItsDigests) {
   EXPECT_EQ(Look().runs, "");
 }
 
+TEST_F(FollowersTest, ItKnowsTheNewestGoodReleaseWithItsImages) {
+  EXPECT_EQ(Look().same_images_as, "web-1");
+  api::Release same = Release('4');
+  same.images = Release('1').images;
+  memory_.stores.releases.Put(same);
+  EXPECT_EQ(Look().same_images_as, "web-4");
+}
+
 TEST_F(FollowersTest, OnlyTheReleasesOwnContainersAreSuspects) {
   const auto is_suspect = [&](const std::string& containers) {
     PutPod((R"({"containerStatuses":)" + containers + "}").c_str());

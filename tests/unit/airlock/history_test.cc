@@ -33,6 +33,13 @@ TEST(History, FitsIntoAnObjectAndKeepsFailuresLongest) {
   EXPECT_TRUE(MergeHistory(ReadHistory(HistoryJson(history)), entries) == history) << "nothing is written twice";
 }
 
+TEST(History, KeepsTheUrgentReasonThatWasSigned) {
+  HistoryEntry entry{.release = "web-1", .uid = "1", .state = State::kRolledOut, .urgent = "CVE-2026-1"};
+  const History history = MergeHistory({}, {entry});
+  entry.urgent = "edited a year later";
+  EXPECT_EQ(MergeHistory(history, {entry}).at(0).urgent, "CVE-2026-1");
+}
+
 TEST(Retention, KeepsWhatRunsAndWhatARollbackNeeds) {
   std::vector<ReleaseRecord> records;
   for (const char* name : {"7", "6", "5", "4", "3", "2", "1"}) {

@@ -28,6 +28,7 @@ SimulatedCluster::SimulatedCluster() {
                     .soak = 1h,
                     .namespace_selector = *kube::LabelSelector::Of({{"matchLabels", {{"wave", "canary"}}}})},
                    {.name = "production", .soak = 2h}};
+  ForgetDeletedFollowers(caches_, memory_);
   caches_.nodes.Put({.meta = {.key = {"", "node"}}});
   Store(Release("1.0.0"), {.state = State::kRolledOut, .attempt = 1});
   RestartOperator();
@@ -104,7 +105,6 @@ void SimulatedCluster::Publish() {
     if (const auto it = apps.find(key); it != apps.end() && it->second.uid == before.uid) return false;
     for (const auto& pod : before.pods) caches_.pods.Remove({key.ns, pod.name}, 0);
     caches_.Children(api::ChildKind::kDeployment).Remove(key, 0);
-    memory_.book.Forget(FollowerKey(key));
     return true;
   });
   for (const auto& [key, app] : apps)

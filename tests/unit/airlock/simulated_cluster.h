@@ -55,6 +55,7 @@ class SimulatedCluster {
   std::string Entry(const std::string& version, const std::string& ns) const;
   bool Admits(const std::string& ns, const std::string& version, bool by_controller = false) const;
   void RestartOperator();
+  void Publish();  // the operator sees the apps as they are now, and does not plan yet
   // `tenants` act before each step.
   void Run(
       Duration time, const std::function<void()>& tenants = [] {});
@@ -69,7 +70,6 @@ class SimulatedCluster {
 
  private:
   void RunPods(SimulatedApp& app);
-  void Publish();
   void PublishApp(const SimulatedApp& app, const SimulatedApp& before);
   void Store(Candidate& candidate, const Progress& progress);
   void Reconcile();

@@ -60,6 +60,34 @@ TEST_F(Tenants, ADigestIsAdmittedWaveByWave) {
   EXPECT_TRUE(Admits("a", "1.1.0"));
 }
 
+TEST_F(Tenants, RemovingTheLabelBetweenTwoPlansRestartsNoDeadline) {
+  App("a").owner_writes = true;
+  Release("1.1.0");
+  Run(5h, [&] {
+    if ((now - test::kStart) % 5min != 0s) return;
+    App("a").follows = false;
+    Publish();
+    App("a").follows = true;
+  });
+  EXPECT_EQ(Of("1.1.0").state, State::kRolledOut) << Of("1.1.0").message;
+  EXPECT_EQ(Entry("1.1.0", "a"), "LeftOut WaitsForOwner");
+}
+
+TEST_F(Tenants, AnAbortAfterTheWavesWereRenamedStrandsNoWorkloadWithoutPods) {
+  Release("1.1.0");
+  Run(4h);
+  ASSERT_EQ(Of("1.1.0").state, State::kRolledOut);
+  SimulatedApp& nightly = Add("a", "nightly", "1.1.0");
+  nightly.follows = false;
+  nightly.replicas = 0;
+  airlock.waves[1].name = "everybody";
+  Release("1.1.0").aborted = true;
+  for (SimulatedApp* app : {&App("a"), &App("b")}) app->follows = false, app->replicas = 0;
+  Run(30min);
+  EXPECT_FALSE(Admits("a", "1.1.0"));
+  EXPECT_TRUE(Admits("a", "1.1.0", true));
+}
+
 TEST_F(Tenants, ATemplateWrittenAheadGetsNoPods) {
   Add("a", "eager", "1.1.0").follows = false;
   Release("1.1.0");

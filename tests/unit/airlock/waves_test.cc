@@ -291,6 +291,34 @@ TEST(Waves, AnUnchangedImageProvesNothingForANewOne) {
   const Follower worker{.key = {"acme", "worker"}, .made = true, .runs = "2", .ready = true, .idle = true};
   EXPECT_EQ(PlanChannel({{"all"}}, {release}, {web, worker}, kStart).releases.at("2").state, State::kRollingOut);
   EXPECT_EQ(PlanChannel({{"all"}}, {release}, {web}, kStart).releases.at("2").state, State::kRolledOut);
+  const Progress waiting = PlanChannel({{"all"}}, {release}, {web, worker}, kStart).releases.at("2");
+  EXPECT_EQ(waiting.waves.at(0).workloads.at("acme/worker").reason, "NoPods");
+}
+
+TEST(Waves, AWorkloadThatTheReleaseLeftUnchangedCannotBreakIt) {
+  const Candidate first{
+      .name = "1", .version = "1", .admitted = true, .before = {.state = State::kRolledOut, .attempt = 1}};
+  const Candidate second{.name = "2", .version = "2", .admitted = true};
+  const Follower web{.key = {"acme", "web"}, .made = true, .runs = "2", .given = "2", .ready = true};
+  Follower db{.key = {"acme", "db"}, .made = true, .runs = "2", .given = "2", .failed = true, .proven_images = true};
+  const auto state = [&](const std::string& same_images_as) {
+    db.same_images_as = same_images_as;
+    return PlanChannel({{"all"}}, {first, second}, {db, web}, kStart).releases.at("2").state;
+  };
+  EXPECT_EQ(state("1"), State::kRolledOut);
+  EXPECT_EQ(state("0"), State::kGoingBack) << "a release that brings an older image back does change it";
+}
+
+TEST(Waves, AWorkloadThatFailedWithTheOnlyGoodReleaseStillLeavesAnAbortedOne) {
+  WaveProgress wave{.name = "all", .state = WaveState::kDone};
+  wave.workloads["acme/web"] = {Standing::kFailed, "NotReady", "1"};
+  const Candidate first{.name = "1",
+                        .version = "1",
+                        .admitted = true,
+                        .before = {.state = State::kRolledOut, .attempt = 1, .waves = {wave}}};
+  const Candidate second{.name = "2", .version = "2", .admitted = true, .aborted = true};
+  const Follower web{.key = {"acme", "web"}, .made = true, .runs = "2", .given = "2", .ready = true};
+  EXPECT_EQ(PlanChannel({{"all"}}, {first, second}, {web}, kStart).give.at(web.key), "1");
 }
 
 // It has no soakStarted.

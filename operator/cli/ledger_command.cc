@@ -19,7 +19,7 @@
 #include <utility>
 
 #include "operator/cli/pem_text.h"
-#include "operator/keys/ledger_folder.h"
+#include "operator/keys/ledger/ledger_folder.h"
 #include "src/base/encoding.h"
 #include "src/base/read_file.h"
 

@@ -1,12 +1,12 @@
 // `kubectl rempart ledger verify`: its arguments, and what it prints. What is proven is found in
-// operator/keys/ledger_verify.h.
+// operator/keys/ledger/ledger_verify.h.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "operator/cli/command_result.h"
-#include "operator/keys/ledger_verify.h"
+#include "operator/keys/ledger/ledger_verify.h"
 #include "src/base/result.h"
 
 namespace CLI {

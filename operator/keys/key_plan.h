@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "operator/api/tenant_key.h"
-#include "operator/keys/access.h"
-#include "operator/keys/key_ring.h"
+#include "operator/keys/auth/access.h"
+#include "operator/keys/model/key_ring.h"
 #include "src/base/clock.h"
 #include "src/base/json.h"
 #include "src/kube/events.h"

@@ -3,11 +3,11 @@
 
 #include <functional>
 
-#include "operator/keys/cluster_facts.h"
+#include "operator/keys/auth/cluster_facts.h"
 #include "operator/keys/key_plan.h"
-#include "operator/keys/key_ring.h"
-#include "operator/keys/ledger.h"
-#include "operator/keys/use_counts.h"
+#include "operator/keys/ledger/ledger.h"
+#include "operator/keys/model/key_ring.h"
+#include "operator/keys/model/use_counts.h"
 #include "src/base/clock.h"
 #include "src/kube/api.h"
 #include "src/kube/events.h"

@@ -7,7 +7,7 @@
 #include <array>
 #include <utility>
 
-#include "operator/keys/login.h"
+#include "operator/keys/auth/login.h"
 #include "src/base/log.h"
 #include "src/base/printable.h"
 

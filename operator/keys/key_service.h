@@ -13,14 +13,14 @@
 #include <string_view>
 #include <vector>
 
-#include "operator/keys/access.h"
-#include "operator/keys/cluster_facts.h"
-#include "operator/keys/key_ring.h"
-#include "operator/keys/ledger.h"
-#include "operator/keys/operations.h"
+#include "operator/keys/auth/access.h"
+#include "operator/keys/auth/cluster_facts.h"
+#include "operator/keys/auth/sessions.h"
+#include "operator/keys/ledger/ledger.h"
+#include "operator/keys/model/key_ring.h"
+#include "operator/keys/model/operations.h"
+#include "operator/keys/model/use_counts.h"
 #include "operator/keys/repeat_book.h"
-#include "operator/keys/sessions.h"
-#include "operator/keys/use_counts.h"
 #include "src/base/clock.h"
 #include "src/base/metrics.h"
 #include "src/kube/api.h"

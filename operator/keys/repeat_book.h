@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "operator/keys/ledger.h"
+#include "operator/keys/ledger/ledger.h"
 #include "src/base/clock.h"
 
 namespace rempart::keys {

@@ -12,9 +12,9 @@
 #include <thread>
 #include <vector>
 
-#include "operator/keys/ledger.h"
-#include "operator/keys/ledger_segment.h"
-#include "operator/keys/ledger_verify.h"
+#include "operator/keys/ledger/ledger.h"
+#include "operator/keys/ledger/ledger_segment.h"
+#include "operator/keys/ledger/ledger_verify.h"
 #include "src/base/read_file.h"
 
 namespace {

@@ -2,10 +2,10 @@
 // signature. The same bytes as the texts of a record make one line that is read as it was written.
 #include <algorithm>
 
-#include "operator/keys/ledger_segment.h"
-#include "operator/keys/ledger_verify.h"
+#include "operator/keys/ledger/ledger_segment.h"
+#include "operator/keys/ledger/ledger_verify.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/keys/ledger_record.h"
+#include "tests/unit/keys/ledger/ledger_record.h"
 
 namespace {
 

@@ -1,9 +1,9 @@
 // What clients of the key service send: bodies, ciphertext texts, addresses.
 #include <string>
 
-#include "operator/keys/vault_body.h"
-#include "operator/keys/vault_route.h"
-#include "operator/keys/vault_text.h"
+#include "operator/keys/vault/vault_body.h"
+#include "operator/keys/vault/vault_route.h"
+#include "operator/keys/vault/vault_text.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "operator/keys/ledger_line.h"
+#include "operator/keys/ledger/ledger_line.h"
 #include "src/crypto/private_key.h"
 #include "tests/unit/kube/temp_dir.h"
 

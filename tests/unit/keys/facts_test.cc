@@ -1,4 +1,4 @@
-#include "operator/keys/facts.h"
+#include "operator/keys/model/facts.h"
 
 #include <gtest/gtest.h>
 

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "operator/api/tenant_key.h"
-#include "operator/keys/facts.h"
-#include "operator/keys/ledger.h"
-#include "operator/keys/operations.h"
+#include "operator/keys/ledger/ledger.h"
+#include "operator/keys/model/facts.h"
+#include "operator/keys/model/operations.h"
 #include "src/crypto/digest.h"
 #include "src/pkcs11/token.h"
 

@@ -1,4 +1,4 @@
-#include "operator/keys/hsm.h"
+#include "operator/keys/hsm/hsm.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "operator/keys/key_ring.h"
+#include "operator/keys/model/key_ring.h"
 
 #include <gtest/gtest.h>
 

@@ -10,7 +10,7 @@
 #include <set>
 #include <thread>
 
-#include "operator/keys/ledger_verify.h"
+#include "operator/keys/ledger/ledger_verify.h"
 #include "src/base/read_file.h"
 #include "tests/unit/keys/running_service.h"
 

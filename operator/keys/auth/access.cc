@@ -1,0 +1,226 @@
+#include "operator/keys/auth/access.h"
+
+#include <arpa/inet.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "src/base/printable.h"
+
+namespace rempart::keys {
+
+namespace {
+
+using api::Say;
+
+Refusal Refuse(Reason reason, Error error) { return {reason, std::move(error)}; }
+
+std::string Named(const std::string& name) { return Printable(name, 64); }
+
+// 16 bytes, an IPv4 address as IPv6 maps it; nothing where the text is no address.
+std::optional<std::array<unsigned char, 16>> AddressOf(std::string_view text) {
+  std::array<unsigned char, 16> bytes{};
+  const std::string whole(text);
+  if (inet_pton(AF_INET6, whole.c_str(), bytes.data()) == 1) return bytes;
+  bytes[10] = bytes[11] = 0xff;
+  if (inet_pton(AF_INET, whole.c_str(), &bytes[12]) == 1) return bytes;
+  return std::nullopt;
+}
+
+std::string OperationsOf(const api::TenantKey& key) {
+  std::string names;
+  for (const api::KeyOperation operation : key.operations)
+    names.append(names.empty() ? "" : ", ").append(ToString(operation));
+  return names;
+}
+
+Refusal NodeOutside(const Sight& sight, const std::string& region) {
+  const std::string& node = sight.pod->node;
+  if (node.empty()) {
+    return Refuse(Reason::kNodeOutside,
+                  Error::Denied(Say(sight.language, "the pod {} sits on no node yet: try again when it runs",
+                                    "le pod {} n'est encore sur aucun nœud : réessayez quand il s'exécutera",
+                                    sight.pod->meta.key.ToString())));
+  }
+  return Refuse(Reason::kNodeOutside,
+                Error::Denied(Say(sight.language,
+                                  "the pod's node {} is not in the region {} now: keys of that region are used on its "
+                                  "nodes only; `kubectl get sr {} -o yaml` says why the node is outside",
+                                  "le nœud {} du pod n'est pas dans la région {} à présent : ses clés ne s'utilisent "
+                                  "que sur ses nœuds ; `kubectl get sr {} -o yaml` dit pourquoi le nœud est dehors",
+                                  node, region, region)));
+}
+
+}  // namespace
+
+std::string_view ToString(Reason reason) {
+  switch (reason) {
+    case Reason::kNoSession:
+      return "NoSession";
+    case Reason::kOtherNamespace:
+      return "OtherNamespace";
+    case Reason::kPodGone:
+      return "PodGone";
+    case Reason::kOtherAccount:
+      return "OtherAccount";
+    case Reason::kOtherAddress:
+      return "OtherAddress";
+    case Reason::kNoSuchKey:
+      return "NoSuchKey";
+    case Reason::kKeyInvalid:
+      return "KeyInvalid";
+    case Reason::kNoRegion:
+      return "NoRegion";
+    case Reason::kOtherRegion:
+      return "OtherRegion";
+    case Reason::kNodeOutside:
+      return "NodeOutside";
+    case Reason::kNotAllowed:
+      return "NotAllowed";
+    case Reason::kWrongOperation:
+      return "WrongOperation";
+    case Reason::kKeyWaits:
+      return "KeyWaits";
+    case Reason::kBadCiphertext:
+      return "BadCiphertext";
+    case Reason::kBadRequest:
+      return "BadRequest";
+    case Reason::kLoginRefused:
+      return "LoginRefused";
+    case Reason::kLoginWithoutPod:
+      return "LoginWithoutPod";
+  }
+  return "Unknown";
+}
+
+bool SameAddress(std::string_view a, std::string_view b) {
+  const auto one = AddressOf(a);
+  return one && one == AddressOf(b);
+}
+
+std::string RegionOf(const api::TenantKey& key, const std::string& namespace_region) {
+  return key.region.empty() ? namespace_region : key.region;
+}
+
+bool Allows(const api::TenantKey& key, const Pod& pod, const std::string& workload) {
+  return key.AllowsAccount(pod.service_account) || key.AllowsWorkload(workload);
+}
+
+std::string WorkloadOf(const Pod& pod, const FindController& find) {
+  constexpr int kMostSteps = 3;  // ReplicaSet, Deployment, TenantWorkload
+  Owner owner = pod.owner;
+  for (int step = 0; step < kMostSteps; ++step) {
+    if (owner.kind == OwnerKind::kNone || owner.kind == OwnerKind::kOther || owner.uid.empty()) return {};
+    const auto above = find(owner.kind, {pod.meta.key.ns, owner.name});
+    if (!above || above->meta.uid != owner.uid) return {};
+    if (owner.kind == OwnerKind::kWorkload) return owner.name;
+    owner = above->owner;
+  }
+  return {};
+}
+
+std::optional<Refusal> JudgeSession(const Session& session, const Caller& caller, const Sight& sight,
+                                    const Rules& rules) {
+  if (!caller.ns.empty() && caller.ns != session.ns) {
+    return Refuse(
+        Reason::kOtherNamespace,
+        Error::Denied(Say(sight.language,
+                          "the request names the namespace {}, but its token is of a pod in {}: a pod uses "
+                          "the keys of its own namespace only; leave the namespace out",
+                          "la requête nomme l'espace de noms {}, mais son jeton est celui d'un pod de {} : un "
+                          "pod n'utilise que les clés de son propre espace de noms ; ne nommez pas d'espace",
+                          Named(caller.ns), session.ns)));
+  }
+  const std::string pod = session.ns + "/" + session.pod;
+  if (!sight.pod || sight.pod->meta.uid != session.pod_uid) {
+    return Refuse(Reason::kPodGone,
+                  Error::Denied(Say(sight.language, "the pod {} has ended or is another one now: log in anew",
+                                    "le pod {} est terminé ou c'en est un autre : reconnectez-vous", pod)));
+  }
+  if (sight.pod->service_account != session.service_account) {
+    return Refuse(Reason::kOtherAccount,
+                  Error::Denied(Say(sight.language, "the pod {} does not run as the account {}: log in anew",
+                                    "le pod {} ne s'exécute pas sous le compte {} : reconnectez-vous", pod,
+                                    session.service_account)));
+  }
+  const bool its_own = std::ranges::any_of(
+      sight.pod->addresses, [&](const std::string& address) { return SameAddress(address, caller.peer); });
+  if (rules.check_addresses && !its_own) {
+    return Refuse(Reason::kOtherAddress,
+                  Error::Denied(Say(sight.language,
+                                    "the request comes from {}, which is no address of the pod {}: a token is used by "
+                                    "its own pod only. Where the network hides pods' addresses, the key service takes "
+                                    "--check-addresses=false",
+                                    "la requête vient de {}, qui n'est pas une adresse du pod {} : seul le pod même "
+                                    "utilise son jeton. Si le réseau cache les adresses des pods, le service de clés "
+                                    "prend --check-addresses=false",
+                                    Named(caller.peer), pod)));
+  }
+  return std::nullopt;
+}
+
+std::optional<Refusal> JudgeUse(const Session& session, const std::string& name,
+                                const std::vector<api::KeyOperation>& needs, const Sight& sight, const Rules& rules) {
+  const api::Language language = sight.language;
+  if (!sight.key) {
+    return Refuse(
+        Reason::kNoSuchKey,
+        Error::NotFound(Say(language, "there is no TenantKey {} in the namespace {}: create it, or correct the name",
+                            "il n'y a pas de TenantKey {} dans l'espace de noms {} : créez-la, ou corrigez le "
+                            "nom",
+                            Named(name), session.ns)));
+  }
+  const api::TenantKey& key = *sight.key;
+  const std::string full_name = key.meta.key.ToString();
+  const std::string& region = RegionOf(key, sight.namespace_region);
+  if (region.empty()) {
+    return Refuse(
+        Reason::kNoRegion,
+        Error::Denied(Say(language, "neither the TenantKey {} nor its namespace names a region: set spec.region",
+                          "ni la TenantKey {} ni son espace de noms ne nomment de région : donnez spec.region",
+                          full_name)));
+  }
+  if (region != rules.region) {
+    return Refuse(
+        Reason::kOtherRegion,
+        Error::Denied(Say(language,
+                          "the TenantKey {} is of the region {}, and this key service has the keys of {}: ask "
+                          "the other region's",
+                          "la TenantKey {} est de la région {}, et ce service a les clés de {} : demandez à "
+                          "celui de l'autre région",
+                          full_name, region, rules.region)));
+  }
+  if (!sight.node || sight.node->region != region) return NodeOutside(sight, region);
+  if (!key.Usable()) {
+    return Refuse(Reason::kKeyInvalid,
+                  Error::Denied(Say(language, "the TenantKey {} cannot be used: {}",
+                                    "la TenantKey {} n'est pas utilisable : {}", full_name, key.invalid)));
+  }
+  if (!Allows(key, *sight.pod, sight.workload)) {
+    const std::string who =
+        sight.workload.empty() ? "serviceAccount: " + sight.pod->service_account : "workload: " + sight.workload;
+    return Refuse(Reason::kNotAllowed,
+                  Error::Denied(Say(language,
+                                    "the TenantKey {} does not allow the pod {}: where it should, add {{{}}} to "
+                                    "spec.allow",
+                                    "la TenantKey {} n'autorise pas le pod {} : si elle le doit, ajoutez {{{}}} à "
+                                    "spec.allow",
+                                    full_name, sight.pod->meta.key.name, who)));
+  }
+  for (const api::KeyOperation need : needs) {
+    if (key.IsFor(need)) continue;
+    return Refuse(
+        Reason::kWrongOperation,
+        Error::Invalid(Say(language,
+                           "the TenantKey {} is not for {} (spec.operations: {}): add it there, or use another "
+                           "key",
+                           "la TenantKey {} ne sert pas à {} (spec.operations : {}) : ajoutez-le, ou utilisez "
+                           "une autre clé",
+                           full_name, ToString(need), OperationsOf(key))));
+  }
+  return std::nullopt;
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,136 @@
+#include "operator/keys/auth/login.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "src/base/json.h"
+#include "src/base/printable.h"
+#include "src/crypto/base64.h"
+#include "src/kube/decode.h"
+
+namespace rempart::keys {
+
+namespace {
+
+constexpr std::string_view kWithoutPod = "LoginWithoutPod";  // Error::reason
+constexpr std::string_view kPodName = "authentication.kubernetes.io/pod-name";
+constexpr std::string_view kPodUid = "authentication.kubernetes.io/pod-uid";
+constexpr std::string_view kNodeName = "authentication.kubernetes.io/node-name";
+constexpr std::string_view kAccountPrefix = "system:serviceaccount:";
+
+std::string HowTo(const std::string& audience) {
+  return fmt::format(
+      "mount one into the pod (a projected volume with serviceAccountToken: {{audience: {}, path: token}}) and log in "
+      "with "
+      "that",
+      audience);
+}
+
+// The claim `exp` (RFC 7519). The API server has verified the token; TokenReview does not say when it ends.
+std::optional<WallTime> EndOf(std::string_view token) {
+  const std::size_t first = token.find('.');
+  const std::size_t second = first == token.npos ? token.npos : token.find('.', first + 1);
+  if (second == token.npos) return std::nullopt;
+  std::string payload(token.substr(first + 1, second - first - 1));
+  payload.append((4 - payload.size() % 4) % 4, '=');
+  const auto text = crypto::DecodeBase64(payload);
+  if (!text) return std::nullopt;
+  const auto claims = kube::ParseOnThread(*text);
+  if (!claims) return std::nullopt;
+  const auto seconds = (*claims)["exp"].AsInt();
+  constexpr std::int64_t kLatest = 9'000'000'000;  // in the year 2255, which a clock of nanoseconds still has
+  if (!seconds || *seconds <= 0 || *seconds > kLatest) return std::nullopt;
+  return WallTime(std::chrono::seconds(*seconds));
+}
+
+std::string FirstOf(kube::View extra, std::string_view key) {
+  std::string first;
+  extra[key].ForEachElement([&](kube::View value) {
+    if (first.empty()) first = value.Str();
+  });
+  return first;
+}
+
+}  // namespace
+
+Result<Session> ReadTokenReview(std::string_view answer, std::string_view token, const std::string& audience) {
+  const auto review = kube::ParseOnThread(answer);
+  if (!review) return Fail(Error::Transient("the API server's answer to a TokenReview cannot be read"));
+  const kube::View status = (*review)["status"];
+  if (!status["authenticated"].Bool()) {
+    const std::string why = Printable(status["error"].Str(), 200);
+    return Fail(Error::Denied(fmt::format("the API server does not take the login token{}: {}",
+                                          why.empty() ? "" : " (" + why + ")", HowTo(audience))));
+  }
+  bool ours = false;
+  status["audiences"].ForEachElement([&](kube::View one) { ours = ours || one.Str() == audience; });
+  if (!ours) {
+    return Fail(Error::Denied(
+        fmt::format("the login token is not for this service, whose audience is {}: {}", audience, HowTo(audience))));
+  }
+
+  Session session;
+  const kube::View user = status["user"];
+  const std::string name(user["username"].Str());
+  const std::size_t colon = name.find(':', kAccountPrefix.size());
+  if (!name.starts_with(kAccountPrefix) || colon == name.npos)
+    return Fail(Error::Denied(fmt::format("the login token is of no service account: {}", HowTo(audience))));
+  session.ns = name.substr(kAccountPrefix.size(), colon - kAccountPrefix.size());
+  session.service_account = name.substr(colon + 1);
+  session.service_account_uid = user["uid"].Str();
+  const kube::View extra = user["extra"];
+  session.pod = FirstOf(extra, kPodName);
+  session.pod_uid = FirstOf(extra, kPodUid);
+  session.node = FirstOf(extra, kNodeName);
+  if (session.pod.empty() || session.pod_uid.empty()) {
+    Error error = Error::Denied(
+        fmt::format("the login token is of the account {}/{}, but of no pod, and keys are used by pods only: {}",
+                    session.ns, session.service_account, HowTo(audience)));
+    error.reason = kWithoutPod;
+    return Fail(std::move(error));
+  }
+  const auto end = EndOf(token);
+  if (!end) return Fail(Error::Denied(fmt::format("the login token does not say when it ends: {}", HowTo(audience))));
+  session.expires = *end;
+  return session;
+}
+
+Reason ReasonOfLogin(const Error& error) {
+  return error.reason == kWithoutPod ? Reason::kLoginWithoutPod : Reason::kLoginRefused;
+}
+
+Result<Session> ReviewToken(kube::Api& api, const std::string& token, const std::string& audience,
+                            std::chrono::milliseconds timeout, std::stop_token stop) {
+  if (token.empty()) return Fail(Error::Denied("no login token (jwt) was given: " + HowTo(audience)));
+  if (token.size() > kMaxLoginToken) {
+    return Fail(Error::Denied(fmt::format("the login token has {} bytes, and a service account's has at most {}: {}",
+                                          token.size(), kMaxLoginToken, HowTo(audience))));
+  }
+  // Whatever no service account's token has would only make JSON that cannot be written.
+  const bool plain = std::ranges::all_of(token, [](char c) { return c > ' ' && c < '\x7f'; });
+  if (!plain) return Fail(Error::Denied("the login token has characters that none has: " + HowTo(audience)));
+  const Json review = {{"apiVersion", "authentication.k8s.io/v1"},
+                       {"kind", "TokenReview"},
+                       {"spec", {{"token", token}, {"audiences", {audience}}}}};
+  kube::Api::Call call;
+  call.method = "POST";
+  call.target = "/apis/authentication.k8s.io/v1/tokenreviews";
+  call.body = review.dump();
+  call.doing = "ask whose login token it is";
+  call.obey_retry_after = false;  // whoever logs in waits
+  call.timeout = timeout;
+  const auto answer = api.Do(call, std::move(stop));
+  if (!answer) {
+    // Whatever is wrong between us and the API server is no fault of the token.
+    Error error = answer.error();
+    error.kind = ErrorKind::kTransient;
+    return Fail(std::move(error));
+  }
+  return ReadTokenReview(answer->body, token, audience);
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,143 @@
+#include "operator/keys/hsm/hsm.h"
+
+#include <atomic>
+#include <mutex>
+#include <utility>
+
+#include "src/base/log.h"
+#include "src/base/read_file.h"
+
+namespace rempart::keys {
+
+namespace {
+
+constexpr std::size_t kMostPin = 4096;
+
+}  // namespace
+
+Hsm::Hsm(pkcs11::TokenOptions options, std::string pin_file, const std::string& refused_file, OpenToken open,
+         Clock& clock)
+    : options_(std::move(options)),
+      pin_file_(std::move(pin_file)),
+      refused_(refused_file),
+      open_(std::move(open)),
+      clock_(clock) {}
+
+Result<crypto::Secret> Hsm::ReadPin() const {
+  auto text = ReadFile(pin_file_, kMostPin);
+  if (!text) return Fail(std::move(text).error().While("read the HSM's PIN"));
+  const std::size_t end = text->find_last_not_of("\r\n");
+  crypto::Secret pin(std::string_view(*text).substr(0, end == std::string::npos ? 0 : end + 1));
+  crypto::WipeBytes(*text);
+  if (pin.empty()) return Fail(Error::Invalid("the HSM's PIN file " + pin_file_ + " is empty: write the PIN into it"));
+  return pin;
+}
+
+Status Hsm::Open() {
+  auto pin = ReadPin();
+  if (!pin) return Fail(std::move(pin).error());
+  const auto refused = refused_.Is(pin->view());
+  if (!refused) return Fail(refused.error());
+  if (*refused) {
+    return Fail(
+        Error::Denied("the HSM refused the PIN that is in " + pin_file_ +
+                      ", and it is not tried again, since that can lock an HSM: write the right one into it (or, "
+                      "where this one is right now, delete " +
+                      refused_.path() + ")"));
+  }
+  // Known here before the HSM sees it: where the volume cannot be written, this alone keeps it from being tried again.
+  const auto tried = tried_ = std::make_shared<Tried>(pin->view());
+  pkcs11::TokenOptions options = options_;
+  options.pin_refused = [tried, memory = refused_](const Error& error) {
+    log::Error("the HSM refused the PIN", {{"error", error}});
+    Remember(*tried, memory);
+    if (!tried->remembered)
+      log::Error("a refused PIN cannot be remembered: do not start this process again before the PIN is right");
+    tried->refused = true;
+  };
+  auto token = open_(options, std::move(*pin), clock_);
+  if (!token) {
+    if (!tried->refused) tried_ = nullptr;
+    return Fail(std::move(token).error());
+  }
+  const std::unique_lock lock(mutex_);
+  token_ = std::move(*token);
+  return {};
+}
+
+void Hsm::Remember(Tried& tried, const RefusedPin& memory) {
+  const Status kept = memory.Remember(tried.pin.view());
+  if (!kept) log::Warn("the volume cannot be written", {{"error", kept.error()}});
+  tried.remembered = kept.has_value();
+}
+
+// Nobody waits for an HSM that is being opened: meanwhile there is none.
+void Hsm::Close() {
+  std::unique_ptr<pkcs11::Token> old;
+  const std::unique_lock lock(mutex_);
+  old.swap(token_);
+}
+
+Status Hsm::Keep() {
+  if (tried_ && !tried_->refused) return {};
+  if (tried_) {
+    const auto pin = ReadPin();
+    if (!pin) return Fail(pin.error());
+    if (pin->view() == tried_->pin.view() && !tried_->remembered) {
+      Remember(*tried_, refused_);
+      return Fail(Error::Denied("the HSM refused the PIN: write the right one into " + pin_file_));
+    }
+    Close();  // what the volume says of the PIN counts from here on
+    tried_ = nullptr;
+  }
+  Status opened = Open();
+  if (opened) {
+    log::Info("the HSM's module is loaded", {{"module", options_.module}, {"token", options_.label}});
+    return opened;
+  }
+  const std::unique_lock lock(mutex_);
+  if (opened.error().message != why_.message) log::Error("the HSM cannot be used", {{"error", opened.error()}});
+  why_ = opened.error();
+  return opened;
+}
+
+template <class F>
+auto Hsm::With(F f) -> decltype(f(std::declval<pkcs11::Token&>())) {
+  const std::shared_lock lock(mutex_);
+  if (!token_) return Fail(Error::Transient(why_.message));
+  return f(*token_);
+}
+
+Status Hsm::Make(const std::string& label, pkcs11::KeyType type) {
+  return With([&](pkcs11::Token& token) { return token.Make(label, type); });
+}
+Result<bool> Hsm::Has(const std::string& label) {
+  return With([&](pkcs11::Token& token) { return token.Has(label); });
+}
+Result<std::vector<std::string>> Hsm::List(const std::string& prefix) {
+  return With([&](pkcs11::Token& token) { return token.List(prefix); });
+}
+Result<std::string> Hsm::Encrypt(const std::string& label, std::string_view plaintext, std::string_view associated) {
+  return With([&](pkcs11::Token& token) { return token.Encrypt(label, plaintext, associated); });
+}
+Result<std::string> Hsm::Decrypt(const std::string& label, std::string_view sealed, std::string_view associated) {
+  return With([&](pkcs11::Token& token) { return token.Decrypt(label, sealed, associated); });
+}
+Result<std::string> Hsm::Sign(const std::string& label, std::string_view digest) {
+  return With([&](pkcs11::Token& token) { return token.Sign(label, digest); });
+}
+Result<std::string> Hsm::PublicKey(const std::string& label) {
+  return With([&](pkcs11::Token& token) { return token.PublicKey(label); });
+}
+Result<std::string> Hsm::RandomBytes(std::size_t count) {
+  return With([&](pkcs11::Token& token) { return token.RandomBytes(count); });
+}
+Status Hsm::Probe() {
+  return With([&](pkcs11::Token& token) { return token.Probe(); });
+}
+Duration Hsm::Stuck() {
+  const std::shared_lock lock(mutex_);
+  return token_ ? token_->Stuck() : Duration(0);
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,72 @@
+// The HSM of a running key service: a token that opens by itself as soon as it can, and stays away from an HSM that
+// refused its PIN until there is another PIN.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <shared_mutex>
+#include <stop_token>
+#include <string>
+
+#include "operator/keys/hsm/refused_pin.h"
+#include "src/base/clock.h"
+#include "src/base/result.h"
+#include "src/crypto/secret.h"
+#include "src/pkcs11/token.h"
+
+namespace rempart::keys {
+
+// pkcs11::OpenToken, or a test's.
+using OpenToken =
+    std::function<Result<std::unique_ptr<pkcs11::Token>>(const pkcs11::TokenOptions&, crypto::Secret, Clock&)>;
+
+// Thread-safe. Until it is open each call is kTransient and says why.
+class Hsm final : public pkcs11::Token {
+ public:
+  // `pin_file` has the PIN, and perhaps a line's end. `refused_file`: where a refused one is remembered.
+  Hsm(pkcs11::TokenOptions options, std::string pin_file, const std::string& refused_file, OpenToken open,
+      Clock& clock);
+
+  // Opens it where it is not open: to be called every few seconds by one thread. OK once it is open.
+  Status Keep();
+
+  Status Make(const std::string& label, pkcs11::KeyType type) override;
+  Result<bool> Has(const std::string& label) override;
+  Result<std::vector<std::string>> List(const std::string& prefix) override;
+  Result<std::string> Encrypt(const std::string& label, std::string_view plaintext,
+                              std::string_view associated) override;
+  Result<std::string> Decrypt(const std::string& label, std::string_view sealed, std::string_view associated) override;
+  Result<std::string> Sign(const std::string& label, std::string_view digest) override;
+  Result<std::string> PublicKey(const std::string& label) override;
+  Result<std::string> RandomBytes(std::size_t count) override;
+  Status Probe() override;
+  Duration Stuck() override;
+
+ private:
+  template <class F>
+  auto With(F f) -> decltype(f(std::declval<pkcs11::Token&>()));
+  Status Open();
+  void Close();
+  Result<crypto::Secret> ReadPin() const;
+
+  pkcs11::TokenOptions options_;
+  const std::string pin_file_;
+  const RefusedPin refused_;
+  const OpenToken open_;
+  Clock& clock_;
+  std::shared_mutex mutex_;  // held shared by calls, exclusively while what follows changes
+  std::unique_ptr<pkcs11::Token> token_;
+  Error why_ = Error::Transient("the HSM is not open yet");  // and why, as far as it is known
+  // The PIN that the HSM was last given, for Keep alone. Shared, since a thread within the module may outlive it.
+  struct Tried {
+    explicit Tried(std::string_view p) : pin(p) {}
+    crypto::Secret pin;
+    std::atomic<bool> refused = false;
+    std::atomic<bool> remembered = false;  // on the volume, that it was refused
+  };
+  static void Remember(Tried& tried, const RefusedPin& memory);
+  std::shared_ptr<Tried> tried_;
+};
+
+}  // namespace rempart::keys

@@ -1,0 +1,41 @@
+// Checkpoints: what the HSM signs of the ledger, and the record that holds it. A DSSE envelope with an in-toto
+// statement (https://github.com/in-toto/attestation, spec/v1/statement.md) whose subject is a record. Since each record
+// has the hash of the one before, one signature holds for all up to it. Functions may be called from any thread.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "operator/keys/ledger/ledger.h"
+#include "src/base/clock.h"
+#include "src/base/result.h"
+#include "src/crypto/public_key.h"
+
+namespace rempart::keys {
+
+inline constexpr std::string_view kCheckpointPredicate = "https://rempart.dev/ledger-checkpoint/v1";
+
+struct Checkpoint {
+  LedgerHead head;  // the record that is signed
+  WallTime time{};  // when it was, to the microsecond
+  bool operator==(const Checkpoint&) const = default;
+};
+
+// The payload of the envelope.
+std::string CheckpointStatement(const Checkpoint& checkpoint);
+// What the HSM signs: crypto::PreAuthEncoding of the statement.
+std::string CheckpointToSign(std::string_view statement);
+// The members of the record, behind its event.
+std::string CheckpointMembers(const LedgerHead& head, std::string statement, std::string signature,
+                              const std::string& key_id);
+
+struct SignedCheckpoint {
+  Checkpoint checkpoint;
+  std::string key_id;  // of the key that signed
+};
+// From a checkpoint's line. Errors: kInvalid (what cannot be read, or is about another record than the line says),
+// kDenied (none of the keys signed it). The messages go on behind "record 17 …".
+Result<SignedCheckpoint> VerifyCheckpoint(std::string_view line, std::span<const crypto::PublicKey> keys);
+
+}  // namespace rempart::keys

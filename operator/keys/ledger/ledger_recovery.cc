@@ -1,0 +1,136 @@
+#include "operator/keys/ledger/ledger_recovery.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "operator/keys/ledger/ledger_segment.h"
+#include "src/base/log.h"
+#include "src/crypto/digest.h"
+
+namespace rempart::keys {
+namespace {
+
+constexpr std::uint64_t kMaxTorn = 16 * 1024 * 1024;  // bytes; more is not written at once
+
+Result<std::string> ReadRange(LedgerFile& file, std::uint64_t begin, std::uint64_t end) {
+  std::string bytes(end - begin, '\0');
+  for (std::size_t done = 0; done < bytes.size();) {
+    const auto read = file.Read(begin + done, bytes.data() + done, bytes.size() - done);
+    if (!read) return Fail(Error(read.error()));
+    if (*read == 0) bytes.resize(done);  // it became shorter meanwhile
+    done += *read;
+  }
+  return bytes;
+}
+
+Error Damaged(const LedgerFolder& folder, const std::string& name, const BadRecord& bad) {
+  const std::string line = bad.line == 0 ? "" : fmt::format(":{}", bad.line);
+  const std::string record = bad.record == 0 ? "a record" : fmt::format("record {}", bad.record);
+  return Error::Invalid(
+      fmt::format("{}/{}{}: {} {}. Nothing was changed. Put the file back as it was; or keep the whole folder "
+                  "elsewhere, and begin a new ledger",
+                  folder.path(), name, line, record, bad.what));
+}
+
+// The last record of a segment that was ended.
+Result<LedgerHead> LastRecord(LedgerFolder& folder, const std::string& name) {
+  const auto damaged = [&](std::string what) { return Fail(Damaged(folder, name, {0, 0, std::move(what)})); };
+  auto file = folder.Open(name);
+  if (!file) return Fail(std::move(file).error());
+  const auto size = (*file)->Size();
+  if (!size) return Fail(Error(size.error()));
+  const auto end = ReadRange(**file, *size - std::min<std::uint64_t>(*size, kMaxLedgerLine), *size);
+  if (!end) return Fail(Error(end.error()));
+  if (end->empty() || end->back() != '\n') return damaged("at its end is not whole");
+  const auto newline = end->size() < 2 ? end->npos : end->rfind('\n', end->size() - 2);
+  const std::string_view line = std::string_view(*end).substr(newline == end->npos ? 0 : newline + 1);
+  const auto start = ReadLineStart(line);
+  if (!start) return damaged("at its end " + start.error().message);
+  return LedgerHead{start->number, crypto::Sha256Hex(line)};
+}
+
+// Whether the last segment goes on from the one before. Older ones may have been moved away.
+Status CheckLink(LedgerFolder& folder, const SegmentFile& before, const SegmentFile& last, const SegmentCheck& check) {
+  const auto head = LastRecord(folder, before.name);
+  if (!head) return Fail(Error(head.error()));
+  if (head->number + 1 != check.first) {
+    log::Warn("segments of the ledger are missing",
+              {{"folder", folder.path()}, {"after", before.name}, {"before", last.name}});
+    return {};
+  }
+  if (head->hash == View(check.before)) return {};
+  return Fail(Damaged(folder, last.name,
+                      {1, check.first,
+                       fmt::format("names {} as the SHA-256 of the record before, which has {} at the end of {}",
+                                   View(check.before), head->hash, before.name)}));
+}
+
+// A segment without a whole record: the process ended when it had just been begun.
+Status ContinueBefore(LedgerFolder& folder, const std::vector<SegmentFile>& segments, LedgerEnd& end) {
+  if (end.first == 1) return {};
+  const SegmentFile& last = segments.back();
+  const auto missing = [&] {
+    return Fail(Damaged(folder, last.name,
+                        {1, end.first, fmt::format("is to go on from record {}, which is in no file", end.first - 1)}));
+  };
+  if (segments.size() < 2) return missing();
+  const auto head = LastRecord(folder, segments[segments.size() - 2].name);
+  if (!head) return Fail(Error(head.error()));
+  if (head->number + 1 != end.first) return missing();
+  end.number = head->number;
+  std::ranges::copy(head->hash, end.hash.begin());
+  return {};
+}
+
+}  // namespace
+
+Result<LedgerEnd> FindLedgerEnd(LedgerFolder& folder) {
+  const auto names = folder.List();
+  if (!names) return Fail(Error(names.error()));
+  const std::vector<SegmentFile> segments = SegmentsAmong(*names);
+  LedgerEnd end;
+  if (segments.empty()) return end;
+  const SegmentFile& last = segments.back();
+  auto file = folder.Open(last.name);
+  if (!file) return Fail(std::move(file).error());
+  end.segment = *std::move(file);
+  end.first = last.first;
+
+  std::uint64_t offset = 0;
+  LineReader lines([&](char* to, std::size_t bytes) {
+    auto read = end.segment->Read(offset, to, bytes);
+    if (read) offset += *read;
+    return read;
+  });
+  const SegmentCheck check = CheckSegment(lines);
+  if (check.unreadable) return Fail(Error(*check.unreadable));
+  const auto size = end.segment->Size();
+  if (!size) return Fail(Error(size.error()));
+  if (check.bad && *size - check.bytes > kMaxTorn) return Fail(Damaged(folder, last.name, *check.bad));
+  auto torn = ReadRange(*end.segment, check.bytes, *size);
+  if (!torn) return Fail(std::move(torn).error());
+  // A record that was changed may have been found by the one behind it, which is then the first of these bytes.
+  if (check.bad && (check.bad->line <= check.lines || !WasNeverSynced(*torn)))
+    return Fail(Damaged(folder, last.name, *check.bad));
+  end.torn = *std::move(torn);
+  end.size = check.bytes;
+  end.is_signed = check.not_signed == 0;
+  if (check.first == 0) {
+    if (auto found = ContinueBefore(folder, segments, end); !found) return Fail(std::move(found).error());
+    return end;
+  }
+  if (check.first != last.first) {
+    return Fail(Damaged(folder, last.name, {1, check.first, "is not the one that the file is called by"}));
+  }
+  if (segments.size() > 1) {
+    if (auto linked = CheckLink(folder, segments[segments.size() - 2], last, check); !linked)
+      return Fail(std::move(linked).error());
+  }
+  end.number = check.last;
+  end.hash = check.hash;
+  return end;
+}
+
+}  // namespace rempart::keys

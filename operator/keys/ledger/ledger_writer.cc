@@ -1,0 +1,105 @@
+#include "operator/keys/ledger/ledger_writer.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "operator/keys/ledger/ledger_segment.h"
+#include "src/base/log.h"
+
+namespace rempart::keys {
+namespace {
+
+constexpr std::size_t kMaxCutText = 4 * 1024;  // bytes of what is cut off that its record keeps
+
+}  // namespace
+
+Status LedgerWriter::Write(std::span<const LedgerEntry* const> entries, OwnRecord* own, WallTime now) {
+  if (entries.empty() && own == nullptr && end_.torn.empty()) return {};
+  if (ends_ || end_.segment == nullptr) {
+    if (auto begun = BeginSegment(); !begun) return begun;
+  }
+  const std::string time = FormatMicroTime(now);
+  lines_.clear();
+  number_ = end_.number;
+  hash_ = end_.hash;
+  if (!end_.torn.empty()) AddCut(time);
+  for (const LedgerEntry* entry : entries) {
+    const std::size_t begin = lines_.size();
+    BeginLine(lines_, ++number_, time, hash_, entry->event);
+    AddMembers(lines_, *entry);
+    Close(begin);
+  }
+  if (own != nullptr) AddOwn(*own, time);
+  if (lines_.empty()) return {};
+  if (auto stored = Store(); !stored) {
+    if (own != nullptr) own->written = false;
+    // What nobody was answered for is better not there. The next write makes sure of it.
+    is_behind_ = true;
+    (void)end_.segment->Truncate(end_.size + Stub());
+    return stored;
+  }
+  end_.number = number_;
+  end_.hash = hash_;
+  end_.size += lines_.size();
+  end_.torn.clear();
+  return {};
+}
+
+Status LedgerWriter::BeginSegment() {
+  auto file = folder_.Create(SegmentName(end_.number + 1));
+  if (!file) {
+    // Better a long segment than no record.
+    if (end_.segment == nullptr) return Fail(std::move(file).error());
+    log::Warn("the ledger's segment goes on, since no new one can be made", {{"error", file.error()}});
+    return {};
+  }
+  end_.segment = *std::move(file);
+  end_.first = end_.number + 1;
+  end_.size = 0;
+  ends_ = false;
+  folder_stale_ = true;
+  return {};
+}
+
+void LedgerWriter::AddCut(std::string_view time) {
+  BeginLine(lines_, ++number_, time, hash_, kCutEvent);
+  AddNumber(lines_, "bytes", end_.torn.size());
+  AddText(lines_, "text", end_.torn, kMaxCutText);
+  Close(0);
+}
+
+void LedgerWriter::AddOwn(OwnRecord& own, std::string_view time) {
+  if (own.about != 0 && (own.about < end_.first || number_ + 1 - own.about > kCheckpointWindow)) return;
+  const std::size_t begin = lines_.size();
+  BeginLine(lines_, ++number_, time, hash_, own.event);
+  lines_ += own.members;
+  Close(begin);
+  own.written = true;
+}
+
+void LedgerWriter::Close(std::size_t begin) {
+  EndLine(lines_);
+  hash_ = hasher_.Hex(std::string_view(lines_).substr(begin));
+}
+
+// What stands behind the end is off the disk before anything takes its place: after a power loss some of its blocks
+// could else be the old ones, and it could not be told from damage. Of a record that was not written to its end one
+// byte stays until its place is taken by the record that says so.
+Status LedgerWriter::Store() {
+  LedgerFile& file = *end_.segment;
+  if (is_behind_) {
+    if (auto cut = file.Truncate(end_.size + Stub()); !cut) return cut;
+    if (auto synced = file.Sync(); !synced) return synced;
+    is_behind_ = false;
+  }
+  if (auto written = file.Write(end_.size, lines_); !written) return written;
+  if (auto synced = file.Sync(); !synced) return synced;
+  if (folder_stale_) {
+    if (auto synced = folder_.Sync(); !synced) return synced;
+    folder_stale_ = false;
+  }
+  return {};
+}
+
+}  // namespace rempart::keys

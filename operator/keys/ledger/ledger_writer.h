@@ -1,0 +1,65 @@
+// Writes records behind one another into segments. Not thread-safe: GroupLedger (ledger.cc) lets one thread in at a
+// time.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "operator/keys/ledger/ledger_folder.h"
+#include "operator/keys/ledger/ledger_line.h"
+#include "operator/keys/ledger/ledger_recovery.h"
+#include "src/base/clock.h"
+#include "src/base/result.h"
+#include "src/crypto/sha256_hasher.h"
+
+namespace rempart::keys {
+
+// What the ledger writes of its own accord.
+struct OwnRecord {
+  std::string_view event;
+  std::string members;      // as they stand behind the event
+  std::uint64_t about = 0;  // of a checkpoint: the record that it is about
+  bool written = false;     // it was: left out is a checkpoint of a segment that has ended, or of too long ago
+};
+
+class LedgerWriter {
+ public:
+  // `folder` is locked already. What stands torn at the end is cut off by the next write, which records it.
+  LedgerWriter(LedgerFolder& folder, LedgerEnd end)
+      : folder_(folder), end_(std::move(end)), is_behind_(!end_.torn.empty()) {}
+
+  // All of them on the disk, `own` as the last; or an error, and none of them is in the ledger. `own` may be null.
+  Status Write(std::span<const LedgerEntry* const> entries, OwnRecord* own, WallTime now);
+  // The next write begins a new segment.
+  void EndSegment() { ends_ = end_.number >= end_.first; }
+
+  std::uint64_t number() const { return end_.number; }
+  const LedgerHash& hash() const { return end_.hash; }
+  std::uint64_t segment_size() const { return end_.size; }
+
+ private:
+  Status BeginSegment();
+  void AddCut(std::string_view time);
+  void AddOwn(OwnRecord& own, std::string_view time);
+  void Close(std::size_t begin);  // the line that begins there: its hash is that of the last record now
+  Status Store();
+  std::uint64_t Stub() const { return end_.torn.empty() ? 0 : 1; }
+
+  LedgerFolder& folder_;
+  LedgerEnd end_;              // what is on the disk, for certain
+  bool ends_ = false;          // the segment
+  bool folder_stale_ = false;  // a new file's name may not be on the disk
+  bool is_behind_;             // something may stand behind the end: a torn record, or a write that failed
+
+  // Of the write that is made.
+  std::string lines_;
+  std::uint64_t number_ = 0;
+  LedgerHash hash_{};
+  crypto::Sha256Hasher hasher_;
+};
+
+}  // namespace rempart::keys

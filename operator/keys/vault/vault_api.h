@@ -1,0 +1,52 @@
+// The part of Vault's HTTP API that clients of its transit engine and its Kubernetes login use, in front of Operations.
+// It knows HTTP, JSON and what clients expect; who may do what is decided behind it, at each call.
+//
+// Start reading here: vault_route.h takes the address apart, vault_body.h the body; vault_transit.h, vault_items.h and
+// vault_tokens.h do what is asked; vault_reply.h has the forms of answers.
+#pragma once
+
+#include <stop_token>
+#include <string>
+#include <string_view>
+
+#include "operator/keys/model/operations.h"
+#include "operator/keys/vault/vault_system.h"
+#include "operator/keys/vault/vault_tokens.h"
+#include "operator/keys/vault/vault_transit.h"
+#include "src/base/clock.h"
+#include "src/base/random.h"
+#include "src/http/service.h"
+
+namespace rempart::keys {
+
+// May be called from any thread. What it is made with must outlive it.
+class VaultApi {
+ public:
+  VaultApi(Operations& operations, Clock& clock, Random& random, VaultOptions options);
+  VaultApi(const VaultApi&) = delete;
+  VaultApi& operator=(const VaultApi&) = delete;
+
+  http::ServiceReply Answer(const http::ServiceRequest& request, std::stop_token stop) const;
+
+  // For http::Service, which must not outlive this object.
+  http::ServiceHandler Handler() const {
+    return
+        [this](const http::ServiceRequest& request, std::stop_token stop) { return Answer(request, std::move(stop)); };
+  }
+  // For ServiceOptions::error_body.
+  static std::string ErrorBody(int status, std::string_view why);
+
+ private:
+  http::ServiceReply Dispatch(const http::ServiceRequest& request, const Caller& caller, const VaultRoute& route,
+                              std::stop_token stop) const;
+  std::string NewRequestId() const;
+
+  Operations& operations_;
+  Random& random_;
+  const VaultOptions options_;
+  const VaultTransit transit_;
+  const VaultTokens tokens_;
+  const VaultSystem system_;
+};
+
+}  // namespace rempart::keys

@@ -1,0 +1,41 @@
+#include "operator/keys/vault/vault_hash.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "src/base/text.h"
+
+namespace rempart::keys {
+namespace {
+
+using crypto::Hash;
+
+constexpr std::size_t kP256Digest = 32;
+constexpr std::array<std::pair<std::string_view, Hash>, 8> kHashes = {{
+    {"sha2-224", Hash::kSha224},
+    {"sha2-256", Hash::kSha256},
+    {"sha2-384", Hash::kSha384},
+    {"sha2-512", Hash::kSha512},
+    {"sha3-224", Hash::kSha3_224},
+    {"sha3-256", Hash::kSha3_256},
+    {"sha3-384", Hash::kSha3_384},
+    {"sha3-512", Hash::kSha3_512},
+}};
+
+}  // namespace
+
+Result<Hash> FindVaultHash(std::string_view name) {
+  const auto* const found = std::ranges::find(kHashes, name, &std::pair<std::string_view, Hash>::first);
+  if (found != kHashes.end()) return found->second;
+  return Fail(Error::Invalid("hash algorithm \"" + CleanText(name, 40) +
+                             "\" is not offered: take sha2-256, or another of sha2 and sha3 with 224 to 512 bits"));
+}
+
+std::string DigestForP256(std::string digest) {
+  if (digest.size() < kP256Digest) digest.insert(0, kP256Digest - digest.size(), '\0');
+  digest.resize(kP256Digest);
+  return digest;
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,293 @@
+#include "operator/keys/vault/vault_items.h"
+
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "operator/keys/vault/vault_hash.h"
+#include "operator/keys/vault/vault_reply.h"
+#include "operator/keys/vault/vault_text.h"
+#include "operator/keys/vault/vault_transit.h"
+#include "src/crypto/ecdsa_form.h"
+#include "src/crypto/secret.h"
+
+namespace rempart::keys {
+namespace {
+
+// What is secret in an item or a result.
+void Wipe(Plain& item) { crypto::WipeBytes(item.bytes); }
+void Wipe(std::string& plaintext) { crypto::WipeBytes(plaintext); }
+template <class T>
+void Wipe(T&) {}
+
+// About how many bytes a result takes in the answer.
+std::size_t SizeOf(const Sealed& sealed) { return sealed.bytes.size() * 4 / 3 + 100; }
+std::size_t SizeOf(const std::string& plaintext) { return plaintext.size() * 4 / 3 + 100; }
+std::size_t SizeOf(const Signature&) { return 200; }
+std::size_t SizeOf(bool) { return 20; }
+
+template <class T>
+struct Wiped {
+  std::vector<T> items;
+  ~Wiped() {
+    for (T& item : items) Wipe(item);
+  }
+};
+
+// With which status a batch is answered in which some items failed.
+enum class Mixed {
+  kFails,     // that of an error, or `partial_failure_response_code` where some were done
+  kSucceeds,  // 200
+};
+
+// Has `read` take each item out of the body, `run` do what is asked with those that can be read, and `write` put the
+// results in place. Errors of single items stay with them.
+template <class In, class Read, class Run, class Write>
+http::ServiceReply ForEach(const VaultItemsCall& call, Mixed mixed, const Read& read, const Run& run,
+                           const Write& write) {
+  const VaultBody& body = call.body;
+  const std::span<const VaultFields> all = body.batch ? std::span(body.items) : std::span(&body.fields, 1);
+  Wiped<In> readable;
+  readable.items.reserve(all.size());
+  std::vector<std::optional<Error>> errors(all.size());
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    auto item = read(all[i]);
+    if (item)
+      readable.items.push_back(*std::move(item));
+    else
+      errors[i] = std::move(item).error();
+  }
+  if (!body.batch && errors[0]) return VaultFailure(*errors[0]);
+
+  decltype(run(readable.items)) results;
+  if (!readable.items.empty()) results = run(readable.items);
+  if (!results)
+    return VaultFailure(results.error().kind == ErrorKind::kNotFound ? NoVaultKey(call.key) : results.error());
+  if (results->size() != readable.items.size()) return VaultFailure(Error::Internal("a result an item is missing"));
+
+  std::size_t size = 0;
+  for (const auto& result : *results) size += result ? SizeOf(*result) : 0;
+  if (!body.batch) {
+    auto& only = results->front();
+    if (!only) return VaultFailure(only.error());
+    auto reply = VaultAnswer(
+        call.caller.request, [&](VaultObject& data) { write(data, *only); }, 200, size);
+    Wipe(*only);
+    return reply;
+  }
+
+  int failed = 0;  // 400 if the client can mend any, else that of the first
+  bool done = false;
+  auto next = results->begin();
+  std::vector<decltype(&*next)> in_place(all.size(), nullptr);
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (!errors[i]) {
+      in_place[i] = &*next++;
+      if (!*in_place[i]) errors[i] = in_place[i]->error();
+    }
+    if (!errors[i])
+      done = true;
+    else if (const int status = VaultStatusOf(*errors[i]); failed == 0 || status == 400)
+      failed = status;
+  }
+  int status = 200;
+  if (failed != 0 && mixed == Mixed::kFails) {
+    const auto wanted = body.fields.Number("partial_failure_response_code");
+    status = done && wanted && *wanted >= 200 && *wanted <= 599 ? static_cast<int>(*wanted) : failed;
+  }
+  auto reply = VaultAnswer(
+      call.caller.request,
+      [&](VaultObject& data) {
+        std::string& out = data.Member("batch_results");
+        for (std::size_t i = 0; i < all.size(); ++i) {
+          out += i == 0 ? '[' : ',';
+          VaultObject result(out);
+          if (errors[i])
+            result.Text("error", errors[i]->message);
+          else
+            write(result, **in_place[i]);
+          result.Text("reference", all[i].Text("reference").value_or(""));
+        }
+        out += ']';
+      },
+      status, size + 100 * all.size());
+  for (auto& result : *results) {
+    if (result) Wipe(*result);
+  }
+  return reply;
+}
+
+// The bytes of a member in base64; "" where it is not there.
+Result<std::string> Bytes(const VaultFields& fields, std::string_view name) {
+  const auto text = fields.Text(name);
+  if (!text) return Fail(text.error());
+  return DecodeVaultBase64(*text, name);
+}
+
+Result<std::int64_t> Version(const VaultFields& fields, std::int64_t otherwise = 0) {
+  auto version = fields.Number("key_version", otherwise);
+  if (version && *version < 0) return Fail(Error::Invalid("key_version must be 0, for the latest, or a version"));
+  return version;
+}
+
+std::unexpected<Error> Missing(const std::string& what) { return Fail(Error::Invalid("missing " + what)); }
+
+Result<Plain> ReadPlain(const VaultFields& fields) {
+  if (!fields.Has("plaintext")) return Missing("plaintext to encrypt");
+  auto bytes = Bytes(fields, "plaintext");
+  auto context = Bytes(fields, "context");
+  auto associated = Bytes(fields, "associated_data");
+  const auto version = Version(fields);
+  for (auto* part : {&bytes, &context, &associated}) {
+    if (!*part) return Fail(std::move(*part).error());
+  }
+  if (!version) return Fail(version.error());
+  return Plain{*std::move(bytes), *std::move(context), *std::move(associated), *version};
+}
+
+Result<Sealed> ReadSealed(const VaultFields& fields) {
+  const auto text = fields.Text("ciphertext");
+  if (!text) return Fail(text.error());
+  if (text->empty()) return Missing("ciphertext to decrypt");
+  auto sealed = ReadVaultText(*text, "ciphertext");
+  auto context = Bytes(fields, "context");
+  auto associated = Bytes(fields, "associated_data");
+  if (!sealed) return Fail(std::move(sealed).error());
+  if (!context) return Fail(std::move(context).error());
+  if (!associated) return Fail(std::move(associated).error());
+  return Sealed{std::move(sealed->bytes), sealed->version, *std::move(context), *std::move(associated)};
+}
+
+void WriteSealed(VaultObject& data, const Sealed& sealed) {
+  data.Text("ciphertext", WriteVaultText({sealed.bytes, sealed.version}));
+  data.Number("key_version", sealed.version);
+}
+
+// How a digest is made and a signature written, for all items of a request.
+struct SigningOptions {
+  crypto::Hash hash = crypto::Hash::kSha256;
+  bool prehashed = false;
+  VaultAlphabet form = VaultAlphabet::kStandard;  // that of JWS has r and s, too, where the other one has DER
+  std::int64_t version = 0;
+};
+
+// What only concerns RSA keys (signature_algorithm, salt_length) is not looked at: clients send it with any key.
+Result<SigningOptions> ReadSigningOptions(const VaultFields& fields, std::string_view hash) {
+  SigningOptions options;
+  const auto prehashed = fields.Flag("prehashed");
+  if (!prehashed) return Fail(prehashed.error());
+  options.prehashed = *prehashed;
+  for (const char* name : {"hash_algorithm", "algorithm"}) {
+    const auto named = fields.Text(name);
+    if (!named) return Fail(named.error());
+    if (hash.empty()) hash = *named;
+  }
+  if (hash == "none" && !options.prehashed) return Fail(Error::Invalid("hash_algorithm none needs prehashed: true"));
+  if (!hash.empty() && hash != "none") {
+    const auto found = FindVaultHash(hash);
+    if (!found) return Fail(found.error());
+    options.hash = *found;
+  }
+  const auto marshaling = fields.Text("marshaling_algorithm");
+  if (!marshaling) return Fail(marshaling.error());
+  if (*marshaling == "jws")
+    options.form = VaultAlphabet::kUrl;
+  else if (!marshaling->empty() && *marshaling != "asn1")
+    return Fail(Error::Invalid("marshaling_algorithm must be asn1 or jws"));
+  const auto version = Version(fields);
+  if (!version) return Fail(version.error());
+  options.version = *version;
+  return options;
+}
+
+Result<std::string> ReadDigest(const VaultFields& fields, const SigningOptions& options) {
+  if (const auto context = fields.Text("context"); !context || !context->empty())
+    return Fail(Error::Invalid("context is not taken for signatures"));
+  if (!fields.Has("input")) return Missing("input");
+  auto input = Bytes(fields, "input");
+  if (!input) return input;
+  if (!options.prehashed) return DigestForP256(crypto::Digest(options.hash, *input));
+  if (input->size() < 20 || input->size() > 64)
+    return Fail(Error::Invalid("input is " + std::to_string(input->size()) + " bytes, which is no digest (prehashed)"));
+  return DigestForP256(*std::move(input));
+}
+
+}  // namespace
+
+http::ServiceReply VaultEncrypt(const VaultItemsCall& call) {
+  return ForEach<Plain>(
+      call, Mixed::kFails, ReadPlain,
+      [&](const std::vector<Plain>& items) { return call.operations.Encrypt(call.caller, call.key, items); },
+      WriteSealed);
+}
+
+http::ServiceReply VaultDecrypt(const VaultItemsCall& call) {
+  return ForEach<Sealed>(
+      call, Mixed::kFails, ReadSealed,
+      [&](const std::vector<Sealed>& items) { return call.operations.Decrypt(call.caller, call.key, items); },
+      [](VaultObject& data, const std::string& plaintext) { data.Base64("plaintext", plaintext); });
+}
+
+http::ServiceReply VaultRewrap(const VaultItemsCall& call) {
+  std::vector<std::int64_t> versions;
+  const auto read = [&](const VaultFields& fields) -> Result<Sealed> {
+    const auto version = Version(fields);
+    if (!version) return Fail(version.error());
+    auto sealed = ReadSealed(fields);
+    if (sealed) versions.push_back(*version);
+    return sealed;
+  };
+  return ForEach<Sealed>(
+      call, Mixed::kSucceeds, read,
+      [&](const std::vector<Sealed>& items) { return call.operations.Rewrap(call.caller, call.key, items, versions); },
+      WriteSealed);
+}
+
+http::ServiceReply VaultSign(const VaultItemsCall& call, std::string_view hash) {
+  const auto options = ReadSigningOptions(call.body.fields, hash);
+  if (!options) return VaultFailure(options.error());
+  const auto read = [&](const VaultFields& fields) -> Result<ToSign> {
+    auto digest = ReadDigest(fields, *options);
+    if (!digest) return Fail(std::move(digest).error());
+    const auto version = Version(fields, options->version);
+    if (!version) return Fail(version.error());
+    return ToSign{*std::move(digest), *version};
+  };
+  const auto write = [&](VaultObject& data, const Signature& signature) {
+    std::string bytes = signature.bytes;
+    if (options->form == VaultAlphabet::kUrl) bytes = crypto::EcdsaFromDer(bytes).value_or("");
+    data.Text("signature", WriteVaultText({std::move(bytes), signature.version}, options->form));
+    data.Number("key_version", signature.version);
+  };
+  return ForEach<ToSign>(
+      call, Mixed::kSucceeds, read,
+      [&](const std::vector<ToSign>& items) { return call.operations.Sign(call.caller, call.key, items); }, write);
+}
+
+http::ServiceReply VaultVerify(const VaultItemsCall& call, std::string_view hash) {
+  const auto options = ReadSigningOptions(call.body.fields, hash);
+  if (!options) return VaultFailure(options.error());
+  const auto read = [&](const VaultFields& fields) -> Result<ToVerify> {
+    if (fields.Has("hmac")) return Fail(Error::Invalid("hmac is not offered: give a signature"));
+    const auto text = fields.Text("signature");
+    if (!text) return Fail(text.error());
+    if (text->empty()) return Missing("signature to verify");
+    auto signature = ReadVaultText(*text, "signature", options->form);
+    if (!signature) return Fail(std::move(signature).error());
+    if (options->form == VaultAlphabet::kUrl) {
+      auto der = crypto::EcdsaToDer(signature->bytes);
+      if (!der) return Fail(std::move(der).error());
+      signature->bytes = *std::move(der);
+    }
+    auto digest = ReadDigest(fields, *options);
+    if (!digest) return Fail(std::move(digest).error());
+    return ToVerify{*std::move(digest), {std::move(signature->bytes), signature->version}};
+  };
+  return ForEach<ToVerify>(
+      call, Mixed::kSucceeds, read,
+      [&](const std::vector<ToVerify>& items) { return call.operations.Verify(call.caller, call.key, items); },
+      [](VaultObject& data, bool valid) { data.Flag("valid", valid); });
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,102 @@
+#include "operator/keys/vault/vault_system.h"
+
+#include <charconv>
+#include <chrono>
+#include <span>
+#include <string_view>
+
+#include "operator/keys/vault/vault_reply.h"
+
+namespace rempart::keys {
+namespace {
+
+using Verb = VaultRoute::Verb;
+
+// The status that the caller wants instead of `otherwise`.
+int WantedStatus(const VaultRoute& route, std::string_view name, int otherwise) {
+  const auto text = route.Query(name);
+  int status = 0;
+  if (!text) return otherwise;
+  const auto [stopped, bad] = std::from_chars(text->data(), text->data() + text->size(), status);
+  const bool fits = bad == std::errc{} && stopped == text->data() + text->size() && status >= 200 && status <= 599;
+  return fits ? status : otherwise;
+}
+
+}  // namespace
+
+http::ServiceReply VaultSystem::Answer(const VaultRoute& route, const Caller& caller) const {
+  const std::string_view what = route.Part(0);
+  const bool reads = route.verb == Verb::kRead;
+  if (route.parts.size() == 1 && reads) {
+    if (what == "health") return Health(route);
+    if (what == "seal-status") return SealStatus();
+    if (what == "leader")
+      return VaultPlain([](VaultObject& body) {
+        body.Flag("ha_enabled", false);
+        body.Flag("is_self", false);
+        body.Text("leader_address", "");
+      });
+    if (what == "init") return VaultPlain([](VaultObject& body) { body.Flag("initialized", true); });
+  }
+  if (what == "internal" && route.Part(1) == "ui" && route.Part(2) == "mounts" && reads) return Mount(route, caller);
+  // Scripts enable the engine and the login before they use them, and go on where that was done before.
+  if ((what == "mounts" || what == "auth") && route.parts.size() >= 2 && route.verb == Verb::kWrite)
+    return VaultFailure(400, "path is already in use at " + std::string(route.Part(1)) +
+                                 "/: there is nothing to enable here, keys and logins work from the start");
+  return VaultFailure(404, "unsupported path");
+}
+
+http::ServiceReply VaultSystem::Health(const VaultRoute& route) const {
+  const bool ready = operations_.Ready().has_value();
+  const int status = ready ? WantedStatus(route, "activecode", 200) : WantedStatus(route, "sealedcode", 503);
+  return VaultPlain(
+      [&](VaultObject& body) {
+        body.Flag("initialized", true);
+        body.Flag("sealed", !ready);
+        body.Flag("standby", false);
+        body.Flag("performance_standby", false);
+        body.Number("server_time_utc",
+                    std::chrono::floor<std::chrono::seconds>(clock_.Now()).time_since_epoch().count());
+        body.Text("version", options_.version);
+        body.Text("cluster_name", options_.cluster);
+        body.Text("cluster_id", options_.cluster);
+      },
+      status);
+}
+
+http::ServiceReply VaultSystem::SealStatus() const {
+  const bool ready = operations_.Ready().has_value();
+  return VaultPlain([&](VaultObject& body) {
+    body.Text("type", "pkcs11");
+    body.Flag("initialized", true);
+    body.Flag("sealed", !ready);
+    body.Number("t", 1);
+    body.Number("n", 1);
+    body.Number("progress", 0);
+    body.Text("nonce", "");
+    body.Text("version", options_.version);
+    body.Text("build_date", "");
+    body.Flag("migration", false);
+    body.Text("cluster_name", options_.cluster);
+    body.Text("cluster_id", options_.cluster);
+    body.Flag("recovery_seal", true);
+    body.Text("storage_type", "pkcs11");
+  });
+}
+
+// Of the engine whose paths the caller is about to use: "sys/internal/ui/mounts/transit/encrypt/payments".
+http::ServiceReply VaultSystem::Mount(const VaultRoute& route, const Caller& caller) const {
+  if (const auto session = operations_.LookUp(caller); !session) return VaultFailure(session.error());
+  std::string path;
+  for (const std::string& part : std::span(route.parts).subspan(3)) path += part + "/";
+  if (!path.starts_with(options_.mount + "/")) return VaultFailure(404, "there is no mount at this path");
+  return VaultAnswer(caller.request, [&](VaultObject& data) {
+    data.Text("path", options_.mount + "/");
+    data.Text("type", "transit");
+    data.Text("description", "keys of tenants, held locally");
+    data.Null("options");
+    data.Flag("local", false);
+  });
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,36 @@
+// What clients of Vault ask about the server itself.
+#pragma once
+
+#include <string>
+
+#include "operator/keys/model/operations.h"
+#include "operator/keys/vault/vault_route.h"
+#include "src/base/clock.h"
+#include "src/http/service.h"
+
+namespace rempart::keys {
+
+struct VaultOptions {
+  std::string mount = "transit";  // where clients find the engine: one part or several, "acme/transit"
+  std::string version;            // of this program
+  std::string cluster;            // its name, and its id: as clients should see them
+};
+
+// May be called from any thread. What it is made with must outlive it.
+class VaultSystem {
+ public:
+  VaultSystem(Operations& operations, Clock& clock, const VaultOptions& options)
+      : operations_(operations), clock_(clock), options_(options) {}
+  http::ServiceReply Answer(const VaultRoute& route, const Caller& caller) const;
+
+ private:
+  http::ServiceReply Health(const VaultRoute& route) const;
+  http::ServiceReply SealStatus() const;
+  http::ServiceReply Mount(const VaultRoute& route, const Caller& caller) const;
+
+  Operations& operations_;
+  Clock& clock_;
+  const VaultOptions& options_;
+};
+
+}  // namespace rempart::keys

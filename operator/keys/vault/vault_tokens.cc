@@ -1,0 +1,143 @@
+#include "operator/keys/vault/vault_tokens.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "operator/keys/vault/vault_reply.h"
+#include "src/crypto/secret.h"
+
+namespace rempart::keys {
+namespace {
+
+using std::chrono::seconds;
+using Verb = VaultRoute::Verb;
+
+void WriteWho(std::string& out, const Session& session) {
+  VaultObject who(out);
+  who.Text("role", session.role);
+  who.Text("service_account_name", session.service_account);
+  who.Text("service_account_namespace", session.ns);
+  who.Text("service_account_uid", session.service_account_uid);
+  who.Text("service_account_secret_name", "");
+}
+
+// "increment": seconds, or a duration as Go has it.
+Result<Duration> ReadIncrement(const VaultFields& fields) {
+  if (const auto count = fields.Number("increment")) return seconds(std::clamp<std::int64_t>(*count, 0, 366 * 86'400));
+  const auto text = fields.Text("increment");
+  auto duration = text ? ParseDuration(*text) : Fail(text.error());
+  if (duration) return duration;
+  return Fail(Error::Invalid("increment must be a number of seconds, or a duration like 10m"));
+}
+
+}  // namespace
+
+std::int64_t VaultTokens::SecondsLeft(const Session& session) const {
+  return std::max<std::int64_t>(0, std::chrono::floor<seconds>(session.expires - clock_.Now()).count());
+}
+
+http::ServiceReply VaultTokens::Answer(const VaultRoute& route, const VaultBody& body, const Caller& caller,
+                                       std::stop_token stop) const {
+  const std::size_t parts = route.parts.size();
+  const std::string_view last = parts == 0 ? std::string_view() : route.parts.back();
+  if (route.Part(0) == "token") {
+    const bool reads = last == "lookup-self" || last == "lookup";
+    const bool writes = last == "renew-self" || last == "renew" || last == "revoke-self" || last == "revoke";
+    if (parts != 2 || (!reads && !writes))
+      return VaultFailure(400, "tokens are only given for a login with a service account's token");
+    if (route.verb != Verb::kWrite && (route.verb != Verb::kRead || !reads))
+      return VaultFailure(405, "unsupported operation: wrong method for this path");
+    Caller whose = caller;
+    if (!last.ends_with("-self")) {  // another token, which who has it may look at, renew and revoke as well
+      const auto token = body.fields.Text("token");
+      if (!token) return VaultFailure(token.error());
+      if (!token->empty()) whose.token = *token;
+    }
+    http::ServiceReply reply;
+    if (reads) {
+      reply = LookUp(whose);
+    } else if (last.starts_with("renew")) {
+      reply = Renew(body.fields, whose);
+    } else {
+      const Status revoked = operations_.Revoke(whose);
+      reply = revoked ? VaultNothing() : VaultFailure(revoked.error());
+    }
+    crypto::WipeBytes(whose.token);
+    return reply;
+  }
+  if (parts >= 2 && last == "login") {
+    if (route.verb != Verb::kWrite) return VaultFailure(405, "unsupported operation: log in with POST or PUT");
+    return Login(body.fields, caller, std::move(stop));
+  }
+  return VaultFailure(400, "logins are not configured here: a TenantKey says who may use it (spec.allow)");
+}
+
+http::ServiceReply VaultTokens::Login(const VaultFields& fields, const Caller& caller, std::stop_token stop) const {
+  const auto jwt = fields.Text("jwt");
+  const auto role = fields.Text("role");
+  if (!jwt) return VaultFailure(jwt.error());
+  if (!role) return VaultFailure(role.error());
+  if (jwt->empty()) return VaultFailure(400, "missing jwt: the token of a service account that a pod runs as");
+  std::string token(*jwt);
+  Caller nobody = caller;  // a token of before, which command lines send along, counts for nothing
+  crypto::WipeBytes(nobody.token);
+  nobody.token.clear();
+  const auto session = operations_.Login(token, std::string(*role), nobody, std::move(stop));
+  crypto::WipeBytes(token);
+  return LoggedIn(session, caller);
+}
+
+http::ServiceReply VaultTokens::Renew(const VaultFields& fields, const Caller& caller) const {
+  const auto wish = ReadIncrement(fields);
+  return wish ? LoggedIn(operations_.Renew(caller, *wish), caller) : VaultFailure(wish.error());
+}
+
+http::ServiceReply VaultTokens::LoggedIn(const Result<Session>& session, const Caller& caller) const {
+  if (!session) return VaultFailure(session.error());
+  return VaultLogin(caller.request, [&](VaultObject& auth) {
+    auth.Text("client_token", session->token);
+    auth.Text("accessor", session->accessor);
+    auth.Member("policies").append(R"(["default"])");
+    auth.Member("token_policies").append(R"(["default"])");
+    WriteWho(auth.Member("metadata"), *session);
+    auth.Number("lease_duration", SecondsLeft(*session));
+    auth.Flag("renewable", true);
+    auth.Text("entity_id", session->service_account_uid);
+    auth.Text("token_type", "service");
+    auth.Flag("orphan", true);
+    auth.Null("mfa_requirement");
+    auth.Number("num_uses", 0);
+  });
+}
+
+http::ServiceReply VaultTokens::LookUp(const Caller& caller) const {
+  const auto session = operations_.LookUp(caller);
+  if (!session) return VaultFailure(session.error());
+  const auto created = std::chrono::floor<seconds>(session->created);
+  return VaultAnswer(
+      caller.request,
+      [&](VaultObject& data) {
+        data.Text("accessor", session->accessor);
+        data.Number("creation_time", created.time_since_epoch().count());
+        data.Number("creation_ttl", std::chrono::round<seconds>(session->expires - session->created).count());
+        data.Text("display_name", "kubernetes-" + session->ns + "-" + session->service_account);
+        data.Text("entity_id", session->service_account_uid);
+        data.Text("expire_time", FormatTime(session->expires));
+        data.Number("explicit_max_ttl", 0);
+        data.Text("id", session->token);
+        data.Text("issue_time", FormatTime(session->created));
+        WriteWho(data.Member("meta"), *session);
+        data.Number("num_uses", 0);
+        data.Flag("orphan", true);
+        data.Text("path", "auth/kubernetes/login");
+        data.Member("policies").append(R"(["default"])");
+        data.Flag("renewable", true);
+        data.Number("ttl", SecondsLeft(*session));
+        data.Text("type", "service");
+      },
+      200, 1024);
+}
+
+}  // namespace rempart::keys

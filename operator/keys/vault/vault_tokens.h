@@ -1,0 +1,32 @@
+// Logging in with a service account's token, and what clients do with the token that they get for it.
+#pragma once
+
+#include <stop_token>
+
+#include "operator/keys/model/operations.h"
+#include "operator/keys/vault/vault_body.h"
+#include "operator/keys/vault/vault_route.h"
+#include "src/base/clock.h"
+#include "src/http/service.h"
+
+namespace rempart::keys {
+
+// May be called from any thread. What it is made with must outlive it.
+class VaultTokens {
+ public:
+  VaultTokens(Operations& operations, Clock& clock) : operations_(operations), clock_(clock) {}
+  http::ServiceReply Answer(const VaultRoute& route, const VaultBody& body, const Caller& caller,
+                            std::stop_token stop) const;
+
+ private:
+  http::ServiceReply Login(const VaultFields& fields, const Caller& caller, std::stop_token stop) const;
+  http::ServiceReply LookUp(const Caller& caller) const;
+  http::ServiceReply Renew(const VaultFields& fields, const Caller& caller) const;
+  http::ServiceReply LoggedIn(const Result<Session>& session, const Caller& caller) const;
+  std::int64_t SecondsLeft(const Session& session) const;
+
+  Operations& operations_;
+  Clock& clock_;
+};
+
+}  // namespace rempart::keys

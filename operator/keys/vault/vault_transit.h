@@ -1,0 +1,31 @@
+// What Vault's transit engine does for clients, done with tenants' keys. Keys are made, changed and taken away by their
+// TenantKeys alone: who asks for that here is told so.
+#pragma once
+
+#include "operator/keys/model/operations.h"
+#include "operator/keys/vault/vault_body.h"
+#include "operator/keys/vault/vault_route.h"
+#include "src/http/service.h"
+
+namespace rempart::keys {
+
+// May be called from any thread. `operations` must outlive it.
+class VaultTransit {
+ public:
+  explicit VaultTransit(Operations& operations) : operations_(operations) {}
+  http::ServiceReply Answer(const VaultRoute& route, const VaultBody& body, const Caller& caller) const;
+
+ private:
+  http::ServiceReply Keys(const VaultRoute& route, const Caller& caller) const;
+  http::ServiceReply List(const Caller& caller) const;
+  http::ServiceReply MakeDataKey(const VaultRoute& route, const VaultFields& fields, const Caller& caller) const;
+  http::ServiceReply Random(const VaultRoute& route, const VaultFields& fields, const Caller& caller) const;
+  http::ServiceReply Hash(const VaultRoute& route, const VaultFields& fields, const Caller& caller) const;
+
+  Operations& operations_;
+};
+
+// The message for a key that is not there.
+Error NoVaultKey(const std::string& name);
+
+}  // namespace rempart::keys

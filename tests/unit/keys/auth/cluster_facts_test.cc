@@ -1,0 +1,190 @@
+#include "operator/keys/auth/cluster_facts.h"
+
+#include <gtest/gtest.h>
+
+#include <condition_variable>
+#include <mutex>
+#include <random>
+#include <thread>
+
+#include "tests/unit/keys/fakes.h"
+
+namespace rempart::keys::cluster_facts_test {
+namespace {
+
+using std::chrono::seconds;
+
+// Serves an empty state of everything, and then watches that say nothing: they end when they are told to, or never.
+class QuietServer final : public kube::Api {
+ public:
+  Result<kube::Reply> Do(const Call&, std::stop_token) override { return Fail(Error::Internal("nothing is listed")); }
+  Status Stream(const std::string& target, std::chrono::milliseconds, const http::Client::Sink& sink,
+                std::stop_token stop) override {
+    if (target.find("sendInitialEvents=true") != target.npos) {
+      sink(R"({"type":"BOOKMARK","object":{"metadata":{"resourceVersion":"7","annotations":)"
+           R"({"k8s.io/initial-events-end":"true"}}}})"
+           "\n");
+    }
+    std::unique_lock lock(mutex_);
+    ++opened_;
+    changed_.notify_all();
+    const int round = round_;
+    int told = lines_;
+    while (changed_.wait(lock, stop, [&] { return round_ != round || lines_ != told; }) && round_ == round) {
+      told = lines_;
+      const std::string line = line_;
+      lock.unlock();
+      sink(line);
+      lock.lock();
+      ++heard_;
+      changed_.notify_all();
+    }
+    return {};
+  }
+  // Sends a line on each open watch, and blocks until all have taken it.
+  void TellAll(const std::string& line) {
+    std::unique_lock lock(mutex_);
+    line_ = line;
+    heard_ = 0;
+    ++lines_;
+    changed_.notify_all();
+    changed_.wait(lock, [&] { return heard_ == opened_; });
+  }
+  // Blocks until `n` watches are open.
+  void AwaitOpen(int n) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] { return opened_ >= n; });
+  }
+  // Ends all of them in good order, and blocks until `n` are open again.
+  void EndAll(int n) {
+    {
+      const std::scoped_lock lock(mutex_);
+      ++round_;
+      opened_ = 0;
+      changed_.notify_all();
+    }
+    AwaitOpen(n);
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable_any changed_;
+  int opened_ = 0, round_ = 0;  // since the last EndAll; how many of these there were
+  std::string line_;
+  int lines_ = 0, heard_ = 0;  // how many were sent; on how many watches the last one was taken
+};
+
+constexpr int kWatched = 12;
+
+TEST(ClusterFacts, ThirtySecondsOfSilenceAreTheMost) {
+  SimClock clock;
+  SeededRandom random(7);
+  Metrics metrics;
+  QuietServer server;
+  ClusterFacts facts("france", clock);
+  EXPECT_EQ(facts.Current().error().kind, ErrorKind::kTransient) << "nothing is known yet";
+  std::stop_source stop;
+  std::jthread watching([&] { facts.Watch(server, random, metrics, stop.get_token()); });
+  ASSERT_TRUE(facts.AwaitSynced({}));
+  server.AwaitOpen(kWatched);
+  EXPECT_TRUE(facts.Current());
+
+  // Watches that the server ends in good order have told all that happened, even where that was nothing.
+  for (int i = 0; i < 5; ++i) {
+    clock.Advance(seconds(15));
+    server.EndAll(kWatched);
+    EXPECT_TRUE(facts.Current()) << i;
+  }
+  clock.Advance(seconds(30));
+  EXPECT_TRUE(facts.Current());
+  clock.Advance(seconds(1));
+  ASSERT_FALSE(facts.Current());
+  EXPECT_EQ(facts.Current().error().kind, ErrorKind::kTransient);
+  server.EndAll(kWatched);
+  EXPECT_TRUE(facts.Current()) << "heard again";
+  stop.request_stop();
+}
+
+// Hands its one answer to the sink, as a stream that ends in good order.
+struct OneAnswer final : kube::Api {
+  Result<kube::Reply> Do(const Call&, std::stop_token) override { return kube::Reply{200, "{}", {}}; }
+  Status Stream(const std::string&, std::chrono::milliseconds, const http::Client::Sink& sink,
+                std::stop_token) override {
+    sink("piece");
+    return {};
+  }
+};
+
+TEST(HeardApi, OnlyWhatTheStoreTookShowsHowThingsAre) {
+  SimClock clock;
+  OneAnswer server;
+  HeardApi api(server, clock);
+  const auto hears = [&](const auto& act) {
+    clock.Advance(seconds(1));
+    act();
+    return api.heard() == clock.Mono();
+  };
+  const auto watch = [&](const std::string& target, bool takes) {
+    (void)api.Stream(target, {}, [&](std::string_view) { return takes; }, {});
+  };
+  EXPECT_FALSE(hears([&] { (void)api.Do({}, {}); })) << "a list may be older than what was seen";
+  EXPECT_FALSE(hears([&] { watch("?watch=true&sendInitialEvents=true", true); })) << "it ended too early";
+  EXPECT_TRUE(hears([&] { api.Taken(7); }));
+  EXPECT_FALSE(hears([&] { watch("?watch=true", false); })) << "refused";
+  EXPECT_FALSE(hears([&] { api.Taken(7); })) << "told again";
+  EXPECT_TRUE(hears([&] { watch("?watch=true", true); }));
+  EXPECT_TRUE(hears([&] { api.Taken(8); }));
+  EXPECT_FALSE(hears([&] { watch("?watch=true&sendInitialEvents=true", true); }));
+  EXPECT_TRUE(hears([&] { api.Taken(8); })) << "a full state in which nothing is new";
+  EXPECT_FALSE(hears([&] { (void)api.Do({.target = kube::LookTarget(api::kPods)}, {}); })) << "no list";
+  EXPECT_TRUE(hears([&] { watch("?watch=true", true); }));
+}
+
+// A server that lags behind answers each watch with changes from before.
+TEST(ClusterFacts, ReplaysDoNotShowHowThingsAre) {
+  SimClock clock;
+  SeededRandom random(7);
+  Metrics metrics;
+  QuietServer server;
+  ClusterFacts facts("france", clock);
+  std::stop_source stop;
+  std::jthread watching([&] { facts.Watch(server, random, metrics, stop.get_token()); });
+  ASSERT_TRUE(facts.AwaitSynced({}));
+  server.AwaitOpen(kWatched);
+  clock.Advance(seconds(31));
+  server.TellAll(R"({"type":"MODIFIED","object":{"metadata":{"name":"x","uid":"u","resourceVersion":"5"}}})"
+                 "\n");
+  EXPECT_FALSE(facts.Current());
+  server.TellAll(R"({"type":"MODIFIED","object":{"metadata":{"name":"x","uid":"u","resourceVersion":"9"}}})"
+                 "\n");
+  EXPECT_TRUE(facts.Current());
+  stop.request_stop();
+}
+
+TEST(ClusterFacts, KnowsTheWorkloadOfAPod) {
+  SimClock clock;
+  ClusterFacts facts("france", clock);
+  const auto controller = [](const std::string& name, const std::string& uid, Owner owner) {
+    return Controller{test::MetaOf("acme", name, uid), std::move(owner)};
+  };
+  facts.workloads.Put(controller("web", "w", {}));
+  facts.deployments.Put(controller("web", "d", {OwnerKind::kWorkload, "web", "w"}));
+  facts.replica_sets.Put(controller("web-1", "r", {OwnerKind::kDeployment, "web", "d"}));
+  Pod pod = test::MakePod();
+  pod.owner = {OwnerKind::kReplicaSet, "web-1", "r"};
+  facts.pods.Put(pod);
+  facts.nodes.Put(test::MakeNode());
+  facts.namespaces.Put({test::MetaOf("", "acme", "n"), "france"});
+  api::TenantKey key = test::MakeKey();
+  key.allow = {{"web", ""}};
+  facts.keys.Put(key);
+  const Sight sight = facts.Look(test::SessionOf(pod), "payments");
+  EXPECT_EQ(sight.workload, "web");
+  EXPECT_EQ(sight.node->region, "france");
+  EXPECT_EQ(sight.namespace_region, "france");
+  EXPECT_EQ(facts.KeysOf("acme").size(), 1u);
+  EXPECT_TRUE(facts.KeysOf("beta").empty());
+}
+
+}  // namespace
+}  // namespace rempart::keys::cluster_facts_test

@@ -1,24 +1,25 @@
 #include "src/http/service.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cerrno>
-#include <condition_variable>
-#include <exception>
-#include <limits>
-#include <list>
+#include <future>
 #include <mutex>
+#include <optional>
 #include <thread>
-#include <unordered_map>
 #include <utility>
 
-#include "src/base/log.h"
+#include "src/http/connection_table.h"
 #include "src/http/listening.h"
 #include "src/http/server_tls.h"
 #include "src/http/service_crew.h"
@@ -29,8 +30,10 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr auto kGrace = milliseconds(500);      // for handlers at work when the service ends
-constexpr auto kShortOfAll = milliseconds(50);  // until descriptors or memory are asked for again
+constexpr auto kAcceptPause = milliseconds(50);    // when descriptors or memory have run out
+constexpr auto kDrainSilence = milliseconds(250);  // for a client that is connected to send its request
+constexpr auto kMaxDrain = milliseconds(5000);
+constexpr rlim_t kMaxDescriptors = rlim_t{1} << 20;
 
 std::string AddressOf(const sockaddr_storage& socket) {
   char text[INET6_ADDRSTRLEN] = "";
@@ -56,173 +59,101 @@ class TlsService final : public Service {
         metrics_(metrics),
         tls_(std::move(tls)),
         listening_(listening),
-        acceptor_([this] { Accept(); }) {}
+        acceptor_([this] { RunAcceptor(); }) {}
 
   ~TlsService() override {
-    {
-      const std::scoped_lock lock(mutex_);
-      stop_.request_stop();
-      changed_.notify_all();
-    }
-    shutdown(listening_.fd, SHUT_RDWR);  // wakes the acceptor
+    stop_.request_stop();
+    table_.Wake();
+    eventfd_write(wake_, 1);
     acceptor_.join();
     close(listening_.fd);
-    std::unique_lock lock(mutex_);
-    const auto all_gone = [this] { return seats_.empty(); };
-    ShutAll(SHUT_RD);  // nobody is read from any more; answers still leave
-    if (changed_.wait_for(lock, kGrace, all_gone)) return;
-    ShutAll(SHUT_RDWR);
-    changed_.wait(lock, all_gone);
+    close(wake_);
+    table_.CloseAll();
   }
 
   int port() const override { return listening_.port; }
-  bool ready() const { return crew_.ready(); }
+  bool ready() const { return crew_.ready() && wake_ >= 0; }
+
+  void Drain(milliseconds delay) override {
+    draining_ = true;
+    std::this_thread::sleep_for(delay);
+    const auto until = Clock::now() + kMaxDrain;
+    stop_listening_ = true;
+    eventfd_write(wake_, 1);
+    not_listening_.wait_until(until);
+    table_.AwaitSilence(kDrainSilence, until);
+  }
 
  private:
-  // What a connection takes up.
-  struct Seat final : ServiceWatcher {
-    Seat(TlsService& from, int socket, std::string address)
-        : service(from),
-          fd(socket),
-          peer(std::move(address)),
-          since(Now()),
-          connection(fd, peer, from.ground_, *this) {}
-    void Working() override { since = kAtWork; }
-    // Whoever looks for a seat first says so and then looks at `since`; here it is the other way round.
-    void Waiting() override {
-      since = Now();
-      if (service.looking_) service.Tell();
-    }
-    static std::int64_t Now() { return Clock::now().time_since_epoch().count(); }
-
-    // Held by the thread that serves the connection, until epoll has it again. epoll may wake the next thread before
-    // epoll_ctl returns, and that thread must not close the descriptor yet.
-    std::mutex serving;
-    static constexpr std::int64_t kAtWork = std::numeric_limits<std::int64_t>::max();
-    TlsService& service;
-    const int fd;
-    const std::string peer;
-    std::atomic<std::int64_t> since;  // when it began to wait for its peer, or kAtWork
-    bool given_up = false;            // shut down, and soon gone
-    std::list<Seat>::iterator place;
-    ServedConnection connection;
+  struct Accepted {
+    int fd = -1;
+    std::string peer, group;
   };
 
-  void Tell() {
-    const std::scoped_lock lock(mutex_);
-    changed_.notify_all();
-  }
-
-  void ShutAll(int how) {
-    for (const Seat& seat : seats_) shutdown(seat.fd, how);
-  }
-
-  void Accept() {
-    const auto& limits = options_.limits;
-    const auto between =
-        std::clamp(std::min(limits.idle_time, limits.request_time) / 8, milliseconds(10), milliseconds(1000));
+  // This thread keeps the time too, so it never waits beyond the next sweep.
+  void RunAcceptor() {
+    fcntl(listening_.fd, F_SETFL, O_NONBLOCK);
+    std::optional<Accepted> accepted;  // and not yet admitted
+    auto sweep = Clock::now();
     while (!stop_.stop_requested()) {
-      pollfd listening{.fd = listening_.fd, .events = POLLIN, .revents = 0};
-      if (poll(&listening, 1, GiveUpLate() ? static_cast<int>(between.count()) : -1) != 1) continue;
-      sockaddr_storage address{};
-      socklen_t size = sizeof address;
-      const int fd = accept4(listening_.fd, reinterpret_cast<sockaddr*>(&address), &size, SOCK_CLOEXEC);
-      if (fd >= 0) {
-        Admit(fd, AddressOf(address));
-      } else if (errno != EINTR && errno != ECONNABORTED) {
-        Pause();
-      }
+      if (Clock::now() >= sweep) sweep = table_.Sweep();
+      if (!accepted) accepted = Accept(sweep);
+      if (accepted && Admit(*accepted, sweep)) accepted.reset();
     }
+    if (accepted) close(accepted->fd);
   }
 
-  // Those from which nothing has come for too long. Whether there are others.
-  bool GiveUpLate() {
-    const std::scoped_lock lock(mutex_);
-    const auto now = Clock::now();
-    const std::int64_t idle = (now - options_.limits.idle_time).time_since_epoch().count();
-    const std::int64_t mute = (now - options_.limits.request_time).time_since_epoch().count();
-    const std::int64_t unread = (now - kGrace).time_since_epoch().count();
-    for (Seat& seat : seats_) {
-      if (seat.given_up && seat.since < unread) shutdown(seat.fd, SHUT_RDWR);
-      if (!seat.given_up && seat.since < (seat.connection.has_tls() ? idle : mute)) GiveUp(seat);
+  // Whether `fd` became readable; -1 for none.
+  bool Poll(int fd, Clock::time_point until) const {
+    std::array<pollfd, 2> fds{{{.fd = fd, .events = POLLIN}, {.fd = wake_, .events = POLLIN}}};
+    const auto time = std::max(std::chrono::ceil<milliseconds>(until - Clock::now()), milliseconds::zero());
+    if (poll(fds.data(), fds.size(), static_cast<int>(time.count())) <= 0) return false;
+    eventfd_t count = 0;
+    if (fds[1].revents != 0) eventfd_read(wake_, &count);
+    return fds[0].revents != 0;
+  }
+
+  std::optional<Accepted> Accept(Clock::time_point until) {
+    const bool emptying = listens_ && stop_listening_;
+    if (!emptying && !Poll(listens_ ? listening_.fd : -1, until)) return std::nullopt;
+    sockaddr_storage address{};
+    socklen_t size = sizeof address;
+    const int fd = accept4(listening_.fd, reinterpret_cast<sockaddr*>(&address), &size, SOCK_CLOEXEC);
+    const int error = fd < 0 ? errno : 0;
+    if (emptying && fd >= 0) --backlog_left_;
+    if (emptying && (error == EAGAIN || backlog_left_ == 0)) {
+      shutdown(listening_.fd, SHUT_RDWR);  // new connections are refused from here on
+      listens_ = false;
+      listener_closed_.set_value();
     }
-    return !seats_.empty();
-  }
-
-  // An answer that is being sent still leaves, unless its client does not read it within kGrace.
-  void GiveUp(Seat& seat) {
-    seat.given_up = true;
-    ++given_up_;
-    shutdown(seat.fd, SHUT_RD);  // which makes it ready: the crew sees to the rest
-  }
-
-  // Out of descriptors, most likely.
-  void Pause() {
-    std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, kShortOfAll, [this] { return stop_.stop_requested(); });
-  }
-
-  void Admit(int fd, std::string peer) {
-    std::unique_lock lock(mutex_);
-    if (!FindRoom()) {
-      looking_ = true;
-      changed_.wait(lock, [this] { return stop_.stop_requested() || FindRoom(); });
-      looking_ = false;
+    if (fd < 0) {
+      if (error != EAGAIN && error != EINTR && error != ECONNABORTED)
+        Poll(-1, std::min(until, Clock::now() + kAcceptPause));
+      return std::nullopt;
     }
-    Seat& seat = seats_.emplace_back(*this, fd, std::move(peer));
-    seat.place = std::prev(seats_.end());
-    metrics_.connections.Set(static_cast<double>(seats_.size()));
-    lock.unlock();
-    std::unique_lock serving(seat.serving);
-    if (!stop_.stop_requested() && crew_.Await(fd, &seat)) return;
+    Accepted accepted{.fd = fd, .peer = AddressOf(address)};
+    if (options_.group_of) accepted.group = options_.group_of(accepted.peer);
+    if (accepted.group.empty()) accepted.group = accepted.peer;
+    return accepted;
+  }
+
+  // False: there is no room yet.
+  bool Admit(const Accepted& accepted, Clock::time_point until) {
+    ConnectionTable::Entry* const entry = table_.Add(accepted.fd, accepted.peer, accepted.group, until);
+    if (entry == nullptr) return false;
+    std::unique_lock serving(entry->serving);
+    if (!stop_.stop_requested() && crew_.Await(accepted.fd, entry)) return true;
     serving.unlock();
-    Leave(seat);
+    table_.Remove(*entry);
+    return true;
   }
 
-  // Gives up a connection where there are too many. False: all are at work.
-  bool FindRoom() {
-    if (static_cast<int>(seats_.size()) - given_up_ < options_.limits.connections) return true;
-    std::unordered_map<std::string_view, int> of_peer;
-    for (const Seat& seat : seats_) {
-      if (!seat.given_up) ++of_peer[seat.peer];
-    }
-    Seat* chosen = nullptr;
-    std::pair<int, std::int64_t> worst;
-    for (Seat& seat : seats_) {
-      const std::int64_t since = seat.since;
-      if (seat.given_up || since == Seat::kAtWork) continue;
-      const std::pair claim(of_peer[seat.peer], -since);
-      if (chosen != nullptr && claim <= worst) continue;
-      chosen = &seat;
-      worst = claim;
-    }
-    if (chosen != nullptr) GiveUp(*chosen);
-    return chosen != nullptr;
-  }
-
-  // On a thread of the crew.
-  void Serve(Seat& seat, ServiceDesk& desk) {
-    std::unique_lock serving(seat.serving);
-    seat.since = Seat::Now();
-    bool goes_on = false;
-    try {
-      goes_on = seat.connection.Serve(desk);
-    } catch (const std::exception& e) {  // out of memory
-      log::Error("a connection failed", {{"peer", seat.peer}, {"error", e.what()}});
-    }
-    if (goes_on && crew_.AwaitAgain(seat.fd, &seat)) return;
+  // On a worker thread.
+  void Serve(ConnectionTable::Entry& entry, ServiceDesk& desk) {
+    std::unique_lock serving(entry.serving);
+    if (entry.Serve(desk) && crew_.AwaitAgain(entry.fd(), &entry)) return;
     serving.unlock();
-    Leave(seat);
-  }
-
-  void Leave(Seat& seat) {
-    const std::scoped_lock lock(mutex_);
-    if (seat.given_up) --given_up_;
-    const int fd = seat.fd;
-    seats_.erase(seat.place);  // from here on nobody shuts this descriptor down
-    close(fd);
-    metrics_.connections.Set(static_cast<double>(seats_.size()));
-    changed_.notify_all();
+    table_.Remove(entry);
   }
 
   const ServiceOptions options_;
@@ -230,17 +161,22 @@ class TlsService final : public Service {
   ServiceMetrics metrics_;
   const std::unique_ptr<ServerTls> tls_;
   const Listening listening_;
+  const int wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);  // wakes the acceptor
   std::stop_source stop_;
+  std::atomic<bool> draining_ = false;
   BodyRoom bodies_{options_.limits.bodies_bytes};
-  const ServiceGround ground_{options_, *tls_, handler_, stop_.get_token(), bodies_, metrics_};
+  const ServiceGround ground_{options_, *tls_, handler_, stop_.get_token(), draining_, bodies_, metrics_};
+  ConnectionTable table_{ground_};
 
-  std::mutex mutex_;  // guards what follows
-  std::condition_variable changed_;
-  std::list<Seat> seats_;
-  int given_up_ = 0;  // of them
+  std::atomic<bool> stop_listening_ = false;
+  std::promise<void> listener_closed_;
+  const std::future<void> not_listening_ = listener_closed_.get_future();
+  // Only the acceptor uses these two. Clients that keep connecting must not keep the listener open.
+  bool listens_ = true;
+  int backlog_left_ = SOMAXCONN;
 
-  std::atomic<bool> looking_ = false;  // for a seat
-  ServiceCrew crew_{[this](void* seat, ServiceDesk& desk) { Serve(*static_cast<Seat*>(seat), desk); }};
+  ServiceCrew crew_{
+      [this](void* entry, ServiceDesk& desk) { Serve(*static_cast<ConnectionTable::Entry*>(entry), desk); }};
   std::thread acceptor_;
 };
 
@@ -253,8 +189,17 @@ Result<std::unique_ptr<Service>> Service::Listen(ServiceOptions options, Service
   if (!listening) return Fail(listening.error());
   auto service =
       std::make_unique<TlsService>(std::move(options), std::move(handler), metrics, *listening, *std::move(tls));
-  if (!service->ready()) return Fail(Error::Transient("no thread for the HTTPS service"));
+  if (!service->ready())
+    return Fail(Error::Transient("cannot start the HTTPS service: no thread or file descriptor is left"));
   return service;
+}
+
+std::size_t RaiseDescriptorLimit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
+  const rlimit raised{.rlim_cur = std::min(limit.rlim_max, kMaxDescriptors), .rlim_max = limit.rlim_max};
+  const bool done = raised.rlim_cur > limit.rlim_cur && setrlimit(RLIMIT_NOFILE, &raised) == 0;
+  return done ? raised.rlim_cur : limit.rlim_cur;
 }
 
 }  // namespace rempart::http

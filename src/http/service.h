@@ -25,6 +25,9 @@ struct ServiceRequest {
   Headers headers;     // see Find
   std::string body;    // whole; "" for none
   std::string peer;    // the other side's IP address, without port: "10.0.3.7", "fd00::7"
+  // Restarts ServiceLimits::handler_time; a handler calls it during long work. Valid until the handler returns, on any
+  // thread. Empty where there is no such limit.
+  std::function<void()> progress = {};
 };
 
 struct ServiceReply {
@@ -42,13 +45,17 @@ inline constexpr std::size_t kServiceStack = 512 * 1024;  // bytes, of which onl
 struct ServiceLimits {
   std::size_t header_bytes = 16 * 1024;       // 431
   std::size_t body_bytes = 32 * 1024 * 1024;  // 413
-  // Of all bodies above 64 KiB that are under way together: 503 for one more. Smaller ones always find room.
+  // Of all bodies above 64 KiB that are under way together: 503 for one more. Smaller ones always find room. A
+  // group (see group_of) that has no such body under way can have one of up to 1 MiB from a reserve of 8 MiB more.
   std::size_t bodies_bytes = 256 * 1024 * 1024;
-  // One more, and one that waits for its peer is closed: of the peer that has the most, the one that has waited for
-  // longest. Where handlers are at work on all of them, the new one waits.
-  int connections = 512;
+  // One more, and one that waits for its peer is closed: of the group that has the most, the one that has waited
+  // for longest. Groups less than half as large as the largest lose none. Where none can be closed, the new one waits.
+  int connections = 2048;
   std::chrono::milliseconds request_time{10'000};  // to read a request (408), and again to take the answer
   std::chrono::milliseconds idle_time{90'000};     // between requests
+  // A handler that takes longer, without ServiceRequest::progress, is left to finish alone: its client gets a 503, and
+  // the connection is closed. Zero: no limit.
+  std::chrono::milliseconds handler_time{0};
 };
 
 struct ServiceOptions {
@@ -59,6 +66,9 @@ struct ServiceOptions {
   ServiceLimits limits;
   // The body of answers that no handler gave (400, 408, 413, 417, 431, 500, 503). Without: `why` as plain text.
   std::function<std::string(int status, std::string_view why)> error_body;
+  // The group that a peer shares connections and large bodies with, such as its namespace. "" or no function: the peer
+  // is a group of its own. Called once for each connection, on the thread that accepts them: it must not block.
+  std::function<std::string(const std::string& peer)> group_of = {};
 };
 
 class Service {
@@ -69,6 +79,15 @@ class Service {
   // closed, and all threads joined.
   virtual ~Service() = default;
   virtual int port() const = 0;
+
+  // For a stop in which no request fails. From now on, answers carry `Connection: close`. After `delay`, it accepts the
+  // connections that wait in the backlog and stops listening. It returns when no request is in flight and every
+  // connection has been silent for 250 ms, at the latest 5 s after `delay`. Destroy the service then.
+  virtual void Drain(std::chrono::milliseconds delay) = 0;
 };
+
+// Raises the process's soft limit of open files to the hard one (at most 1,048,576), and returns the limit that holds
+// now. Each connection takes a descriptor, and the usual soft limit is 1,024.
+std::size_t RaiseDescriptorLimit();
 
 }  // namespace rempart::http

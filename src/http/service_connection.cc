@@ -84,8 +84,8 @@ ssize_t ServiceConnection::Receive(void* data, std::size_t size) {
 ssize_t ServiceConnection::Transmit(const void* data, std::size_t size) {
   for (;;) {
     if (!Arm(sending_)) return NotNow();
-    const ssize_t sent = send(fd_, data, size, MSG_NOSIGNAL);
-    if (sent >= 0 || (errno != EAGAIN && errno != EINTR)) return sent;
+    const ssize_t sent = send(fd_, data, size, blocks_ ? MSG_NOSIGNAL : MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (sent >= 0 || !blocks_ || (errno != EAGAIN && errno != EINTR)) return sent;
     sending_.set = milliseconds::zero();
   }
 }
@@ -164,6 +164,13 @@ void ServiceConnection::End() {
   end_ = Clock::now() + milliseconds(100);            // a peer that takes nothing is not worth more
   SSL_shutdown(ssl_.get());
   ERR_clear_error();
+}
+
+void ServiceConnection::EndWith(std::string_view bytes) {
+  blocks_ = false;
+  (void)Write(bytes, Clock::now() + kFarewell);
+  End();
+  shutdown(fd_, SHUT_WR);
 }
 
 void ServiceConnection::EndAfterRefusal() {

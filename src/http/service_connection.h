@@ -43,6 +43,8 @@ class ServiceConnection {
   // The same, and reads on until the other side has closed too, for a second at most: to close with something unread
   // would reset the connection, and what was written last might be lost with it.
   void EndAfterRefusal();
+  // Writes `bytes` and ends, without blocking: what the socket does not take at once is lost.
+  void EndWith(std::string_view bytes);
 
  private:
   friend struct SocketBio<ServiceConnection>;
@@ -63,6 +65,7 @@ class ServiceConnection {
   Alarm receiving_, sending_;
   bool late_ = false;    // `end_` had come
   bool broken_ = false;  // nothing more can be written
+  bool blocks_ = true;   // a write waits for the peer
   // What was received and not yet decrypted: a usual request, at one go.
   std::span<char> front_;
   std::size_t begin_ = 0, size_ = 0;

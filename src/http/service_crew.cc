@@ -66,7 +66,7 @@ bool ServiceCrew::Hire() {
   const int error = pthread_create(&thread, &attributes, run, this);
   pthread_attr_destroy(&attributes);
   if (error == 0) return true;
-  log::Warn("no thread more for the service", {{"errno", error}});
+  log::Warn("cannot start an HTTPS worker thread", {{"errno", error}});
   const std::scoped_lock lock(mutex_);
   --threads_;
   return false;

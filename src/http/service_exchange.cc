@@ -5,6 +5,7 @@
 #include <boost/beast/http/error.hpp>
 #include <cstring>
 #include <exception>
+#include <functional>
 #include <string_view>
 #include <utility>
 
@@ -30,12 +31,14 @@ void Wipe(std::string& text) { explicit_bzero(text.data(), text.size()); }
 // A request as it arrives (RFC 9112).
 class ServedConnection::Incoming final : public bhttp::basic_parser<true> {
  public:
-  Incoming(const std::string& peer, const ServiceGround& ground)
-      : limits_(ground.options.limits), room_(ground.bodies) {
+  Incoming(const std::string& peer, const std::string& group, const ServiceGround& ground,
+           std::function<void()> progress)
+      : limits_(ground.options.limits), room_(ground.bodies), group_(group) {
     eager(true);
     header_limit(static_cast<std::uint32_t>(limits_.header_bytes));
     body_limit(limits_.body_bytes);
     request_.peer = peer;
+    request_.progress = std::move(progress);
   }
   ~Incoming() override { Release(); }
   Incoming(const Incoming&) = delete;
@@ -73,7 +76,7 @@ class ServedConnection::Incoming final : public bhttp::basic_parser<true> {
 
   void Release() {
     Forget();
-    if (taken_ > 0) room_.Give(std::exchange(taken_, 0));
+    room_.Give(group_, share_);
   }
 
   const ServiceRequest& request() const { return request_; }
@@ -132,10 +135,9 @@ class ServedConnection::Incoming final : public bhttp::basic_parser<true> {
   // What is counted is what has come, not what was announced: that would cost the client nothing.
   void OnPiece(std::string_view piece, error_code& error) {
     asks_ = false;
-    if (request_.body.size() + piece.size() > kSmallBody) {
-      if (!room_.Take(piece.size())) return Refuse(503, "too many large requests at once: try again", error);
-      taken_ += piece.size();
-    }
+    const std::size_t size = request_.body.size() + piece.size();
+    if (size > kSmallBody && !piece.empty() && !room_.Take(group_, share_, piece.size(), size))
+      return Refuse(503, "too many large requests at once: try again", error);
     request_.body.append(piece);
   }
 
@@ -160,8 +162,9 @@ class ServedConnection::Incoming final : public bhttp::basic_parser<true> {
 
   const ServiceLimits& limits_;
   BodyRoom& room_;
+  const std::string& group_;
   ServiceRequest request_;
-  std::size_t taken_ = 0;  // of the room
+  BodyRoom::Share share_;
   int status_ = 0;
   std::string why_;
   bool old_ = false;   // HTTP/1.0
@@ -197,18 +200,52 @@ bool ServedConnection::Handshake() {
 // Whether another request may follow.
 bool ServedConnection::ServeOne(Inbox& inbox) {
   const auto start = Clock::now();
-  Incoming incoming(peer_, ground_);
+  const auto handler_time = ground_.options.limits.handler_time;
+  const bool timed = handler_time.count() > 0;
+  Incoming incoming(peer_, group_, ground_, timed ? [this] { ExtendDeadline(); } : std::function<void()>());
   if (!Receive(inbox, incoming, start + ground_.options.limits.request_time)) return false;
   watcher_.Working();
+  framing_ = {.head = incoming.request().method == "HEAD", .old = incoming.old(), .keep_alive = false};
+  if (timed) deadline_ = Clock::now() + handler_time;
   ServiceReply reply = Handle(incoming.request());
+  if (timed && deadline_.exchange(kNoDeadline) == kAnswered) {
+    const std::scoped_lock answered(answering_);
+    Wipe(reply.body);
+    return false;
+  }
   watcher_.Waiting();
-  const Framing framing{.head = incoming.request().method == "HEAD",
-                        .old = incoming.old(),
-                        .keep_alive = incoming.keep_alive() && !ground_.stop.stop_requested()};
+  Framing framing = framing_;
+  framing.keep_alive = incoming.keep_alive() && !ground_.draining && !ground_.stop.stop_requested();
   incoming.Forget();
   const bool sent = Send(reply, framing);
   ground_.metrics.Answered(reply.status, Clock::now() - start);
   return sent && framing.keep_alive;
+}
+
+void ServedConnection::ExtendDeadline() {
+  const auto later = Clock::now() + ground_.options.limits.handler_time;
+  auto deadline = deadline_.load();
+  // One try: it fails only where the request was just answered, or extended by another thread.
+  if (deadline != kAnswered && deadline < later) deadline_.compare_exchange_strong(deadline, later);
+}
+
+bool ServedConnection::AnswerIfLate(Clock::time_point now, Clock::time_point& next) {
+  auto deadline = deadline_.load();
+  if (deadline == kAnswered) return false;
+  if (deadline > now) {
+    next = std::min(next, deadline);
+    return false;
+  }
+  const std::scoped_lock answering(answering_);
+  if (!deadline_.compare_exchange_strong(deadline, kAnswered)) return false;
+  const auto time = ground_.options.limits.handler_time;
+  const ServiceReply reply = Sorry(503, "the request timed out after " + std::to_string(time.count()) +
+                                            " ms without progress, and may still take effect: try again");
+  std::string text = HeadOf(reply, framing_);
+  if (HasBody(reply, framing_)) text.append(reply.body);
+  ground_.metrics.Answered(reply.status, time);
+  connection_.EndWith(text);
+  return true;
 }
 
 bool ServedConnection::Receive(Inbox& inbox, Incoming& incoming, Clock::time_point end) {

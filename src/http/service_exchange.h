@@ -3,13 +3,14 @@
 
 #include <array>
 #include <atomic>
-#include <cstddef>
+#include <mutex>
 #include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "src/base/metrics.h"
+#include "src/http/body_room.h"
 #include "src/http/inbox.h"
 #include "src/http/server_tls.h"
 #include "src/http/service.h"
@@ -17,21 +18,6 @@
 #include "src/http/service_reply.h"
 
 namespace rempart::http {
-
-// How much room there still is for large bodies. Thread-safe.
-class BodyRoom {
- public:
-  explicit BodyRoom(std::size_t bytes) : left_(static_cast<std::ptrdiff_t>(bytes)) {}
-  bool Take(std::size_t bytes) {
-    if (left_.fetch_sub(static_cast<std::ptrdiff_t>(bytes)) >= static_cast<std::ptrdiff_t>(bytes)) return true;
-    Give(bytes);
-    return false;
-  }
-  void Give(std::size_t bytes) { left_.fetch_add(static_cast<std::ptrdiff_t>(bytes)); }
-
- private:
-  std::atomic<std::ptrdiff_t> left_;
-};
 
 class ServiceMetrics {
  public:
@@ -53,6 +39,7 @@ struct ServiceGround {
   ServerTls& tls;
   const ServiceHandler& handler;
   const std::stop_token stop;
+  const std::atomic<bool>& draining;  // no connection is kept after its answer
   BodyRoom& bodies;
   ServiceMetrics& metrics;
 };
@@ -66,29 +53,34 @@ struct ServiceDesk {
 // Told when it turns from waiting for the other side to working on an answer, and back.
 class ServiceWatcher {
  public:
+  virtual ~ServiceWatcher() = default;
   virtual void Working() = 0;
   virtual void Waiting() = 0;
-
- protected:
-  ~ServiceWatcher() = default;
 };
 
-// For one thread at a time.
+// Serve is for one thread at a time; the rest for any.
 class ServedConnection {
  public:
-  // The socket stays the caller's. `peer`: see ServiceRequest. What it is made with must outlive it.
-  ServedConnection(int fd, const std::string& peer, const ServiceGround& ground, ServiceWatcher& watcher)
-      : connection_(fd), peer_(peer), ground_(ground), watcher_(watcher) {}
+  // The socket stays the caller's. `peer`: see ServiceRequest; `group`: see ServiceOptions::group_of. What it is made
+  // with must outlive it.
+  ServedConnection(int fd, const std::string& peer, const std::string& group, const ServiceGround& ground,
+                   ServiceWatcher& watcher)
+      : connection_(fd), peer_(peer), group_(group), ground_(ground), watcher_(watcher) {}
 
   // When there is something to read: serves until there is nothing. False: the connection is over.
   bool Serve(ServiceDesk& desk);
   bool has_tls() const { return has_tls_; }
+
+  // Where a handler is past ServiceLimits::handler_time, answers 503 in its place, without blocking, and returns true.
+  // Else it brings `next` forward to when the handler will be.
+  bool AnswerIfLate(Clock::time_point now, Clock::time_point& next);
 
  private:
   class Incoming;
   bool Handshake();
   bool ServeOne(Inbox& inbox);
   bool Receive(Inbox& inbox, Incoming& incoming, Clock::time_point end);
+  void ExtendDeadline();
   ServiceReply Handle(const ServiceRequest& request);
   ServiceReply Sorry(int status, const std::string& why) const;
   bool Send(ServiceReply& reply, const Framing& framing);
@@ -96,9 +88,17 @@ class ServedConnection {
 
   ServiceConnection connection_;
   const std::string& peer_;
+  const std::string& group_;
   const ServiceGround& ground_;
   ServiceWatcher& watcher_;
   std::atomic<bool> has_tls_ = false;
+
+  // While a handler runs, its thread leaves the connection alone. Whoever then replaces the deadline first answers.
+  static constexpr Clock::time_point kNoDeadline = Clock::time_point::max();
+  static constexpr Clock::time_point kAnswered = Clock::time_point::min();
+  std::atomic<Clock::time_point> deadline_ = kNoDeadline;
+  Framing framing_;       // of the request in the handler; written before deadline_ is set
+  std::mutex answering_;  // held while AnswerIfLate uses the connection
 };
 
 }  // namespace rempart::http

@@ -52,7 +52,8 @@ class ServiceTest : public ::testing::Test {
                                     .certificate_file = files / "tls.crt",
                                     .key_file = files / "tls.key",
                                     .limits = limits,
-                                    .error_body = error_body},
+                                    .error_body = error_body,
+                                    .group_of = group_of},
                                    std::move(handler), metrics);
     if (!started) {
       ADD_FAILURE() << started.error().ToString();
@@ -70,6 +71,7 @@ class ServiceTest : public ::testing::Test {
   Folder files;
   Metrics metrics;
   std::function<std::string(int, std::string_view)> error_body;
+  std::function<std::string(const std::string&)> group_of;
   std::unique_ptr<Service> service;  // last: its threads use the others
 };
 

@@ -6,10 +6,12 @@
 //   kDenied     who and where: not this caller, not this key, not from this node, or the session is over
 //   kInvalid    what was asked: an operation that the key is not for, a version that there is not, a wrong ciphertext
 //   kNotFound   no TenantKey of that name in the session's namespace, for a caller who may look
-//   kTransient  the HSM, the ledger's disk or the API server cannot be had now
+//   kTransient  the HSM, the ledger's disk or the API server is unavailable; with http_status 429, a rate limit
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <stop_token>
 #include <string>
@@ -26,6 +28,8 @@ struct Caller {
   std::string peer;     // IP address that the request came from
   std::string request;  // id of the request: random, in its answer and in the ledger
   std::string ns;       // that the request names by header or path; "" for none. Another than the session's is kDenied
+  // Call it during long work, or the server answers 503 in the call's place. May be empty.
+  std::function<void()> progress = {};
 };
 
 struct Session {
@@ -34,6 +38,7 @@ struct Session {
   std::string pod, pod_uid, node;  // at login
   std::string role;                // as the caller gave it; it chooses nothing
   WallTime created{}, expires{};   // at the latest when the login token ends
+  std::string workload = {};       // the pod's TenantWorkload at login; "" for none
 };
 
 struct KeyVersion {
@@ -71,6 +76,12 @@ struct ToVerify {
   std::string digest;  // likewise
   Signature signature;
 };
+struct DataKeyRequest {
+  std::size_t bytes = 0;
+  std::string context = {}, associated = {};
+  std::int64_t version = 0;  // of the key that wraps it; 0 for the latest
+  bool with_plaintext = false;
+};
 struct DataKey {
   std::string plaintext;  // "" where only the wrapped one was asked for
   Sealed wrapped;
@@ -104,8 +115,7 @@ class Operations {
   // To the version that each item's place in `versions` names, 0 for the latest.
   virtual Batch<Sealed> Rewrap(const Caller& caller, const std::string& key, const std::vector<Sealed>& items,
                                const std::vector<std::int64_t>& versions) = 0;
-  virtual Result<DataKey> MakeDataKey(const Caller& caller, const std::string& key, std::size_t bytes,
-                                      const std::string& context, bool with_plaintext) = 0;
+  virtual Result<DataKey> MakeDataKey(const Caller& caller, const std::string& key, const DataKeyRequest& request) = 0;
   virtual Batch<Signature> Sign(const Caller& caller, const std::string& key, const std::vector<ToSign>& items) = 0;
   virtual Batch<bool> Verify(const Caller& caller, const std::string& key, const std::vector<ToVerify>& items) = 0;
   virtual Result<std::string> RandomBytes(const Caller& caller, std::size_t count) = 0;

@@ -67,7 +67,8 @@ http::ServiceReply VaultApi::Answer(const http::ServiceRequest& request, std::st
   Caller caller{.token = TokenOf(request.headers),
                 .peer = request.peer,
                 .request = NewRequestId(),
-                .ns = NamespaceOf(request.headers, route.ns)};
+                .ns = NamespaceOf(request.headers, route.ns),
+                .progress = request.progress};
   http::ServiceReply reply = Dispatch(request, caller, route, std::move(stop));
   crypto::WipeBytes(caller.token);
   // What was refused is found in the ledger by this.
@@ -86,7 +87,8 @@ http::ServiceReply VaultApi::Dispatch(const http::ServiceRequest& request, const
     return VaultFailure(413, "the body is too large: a login's has a few kilobytes");
   }
   VaultBody body;
-  if (route.verb == VaultRoute::Verb::kWrite) {
+  // A GET that looks a token up may name it in a body, too.
+  if (route.verb == VaultRoute::Verb::kWrite || route.area == VaultRoute::Area::kAuth) {
     auto read = ReadVaultBody(request.body);
     if (!read) return VaultFailure(read.error());
     body = *std::move(read);

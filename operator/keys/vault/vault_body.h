@@ -20,6 +20,13 @@ inline constexpr std::size_t kMaxVaultDepth = 32;
 // texts, so either is taken for the other. Errors: kInvalid, naming the member, never showing its value.
 class VaultFields {
  public:
+  enum class Kind { kNull, kText, kNumber, kFlag, kOther };
+  struct Member {
+    std::string name;
+    Kind kind = Kind::kNull;
+    std::string text;  // of a number or flag as well
+  };
+
   VaultFields() = default;
   ~VaultFields();  // wipes the texts
   VaultFields(VaultFields&&) noexcept = default;
@@ -27,6 +34,7 @@ class VaultFields {
   VaultFields(const VaultFields&) = delete;
   VaultFields& operator=(const VaultFields&) = delete;
 
+  const std::vector<Member>& members() const { return members_; }  // as they came, null ones too
   bool Has(std::string_view name) const { return Find(name) != nullptr; }
   // As long as this object lives.
   Result<std::string_view> Text(std::string_view name, std::string_view otherwise = "") const;
@@ -35,12 +43,6 @@ class VaultFields {
 
  private:
   friend class VaultBodyReader;
-  enum class Kind { kNull, kText, kNumber, kFlag, kOther };
-  struct Member {
-    std::string name;
-    Kind kind = Kind::kNull;
-    std::string text;  // of a number or flag as well
-  };
   const Member* Find(std::string_view name) const;
   std::vector<Member> members_;
 };

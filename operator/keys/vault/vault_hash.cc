@@ -32,6 +32,19 @@ Result<Hash> FindVaultHash(std::string_view name) {
                              "\" is not offered: take sha2-256, or another of sha2 and sha3 with 224 to 512 bits"));
 }
 
+Result<std::string_view> ReadVaultHashName(std::string_view of_path, const VaultFields& fields) {
+  std::string_view hash = of_path;
+  for (const char* member : {"hash_algorithm", "algorithm"}) {
+    const auto named = fields.Text(member);
+    if (!named) return Fail(named.error());
+    if (hash.empty()) hash = *named;
+    if (named->empty() || *named == hash) continue;
+    return Fail(Error::Invalid(std::string(member) + " differs from \"" + CleanText(hash, 40) +
+                               "\", which the request names too: give one hash algorithm"));
+  }
+  return hash;
+}
+
 std::string DigestForP256(std::string digest) {
   if (digest.size() < kP256Digest) digest.insert(0, kP256Digest - digest.size(), '\0');
   digest.resize(kP256Digest);

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "operator/keys/vault/vault_body.h"
 #include "src/base/result.h"
 #include "src/crypto/digest.h"
 
@@ -11,6 +12,10 @@ namespace rempart::keys {
 
 // "sha2-256". Errors: kInvalid, saying which there are.
 Result<crypto::Hash> FindVaultHash(std::string_view name);
+
+// The name that the path, `hash_algorithm` and `algorithm` agree on; "" where none has one. It points into the
+// arguments. Errors: kInvalid, naming the member that differs.
+Result<std::string_view> ReadVaultHashName(std::string_view of_path, const VaultFields& fields);
 
 // What ECDSA on P-256 signs of a digest: its first 32 bytes; a shorter one is padded (FIPS 186-5, section 6.4.1).
 std::string DigestForP256(std::string digest);

@@ -1,5 +1,7 @@
 #include "operator/keys/vault/vault_items.h"
 
+#include <fmt/format.h>
+
 #include <optional>
 #include <span>
 #include <utility>
@@ -48,6 +50,9 @@ http::ServiceReply ForEach(const VaultItemsCall& call, Mixed mixed, const Read& 
                            const Write& write) {
   const VaultBody& body = call.body;
   const std::span<const VaultFields> all = body.batch ? std::span(body.items) : std::span(&body.fields, 1);
+  const auto partial = body.fields.Number("partial_failure_response_code");
+  if (mixed == Mixed::kFails && (!partial || (*partial != 0 && (*partial < 200 || *partial > 599))))
+    return VaultFailure(400, "partial_failure_response_code must be an HTTP status from 200 to 599");
   Wiped<In> readable;
   readable.items.reserve(all.size());
   std::vector<std::optional<Error>> errors(all.size());
@@ -77,7 +82,7 @@ http::ServiceReply ForEach(const VaultItemsCall& call, Mixed mixed, const Read& 
     return reply;
   }
 
-  int failed = 0;  // 400 if the client can mend any, else that of the first
+  const Error* failed = nullptr;  // one that the client can fix, else the first
   bool done = false;
   auto next = results->begin();
   std::vector<decltype(&*next)> in_place(all.size(), nullptr);
@@ -88,14 +93,12 @@ http::ServiceReply ForEach(const VaultItemsCall& call, Mixed mixed, const Read& 
     }
     if (!errors[i])
       done = true;
-    else if (const int status = VaultStatusOf(*errors[i]); failed == 0 || status == 400)
-      failed = status;
+    else if (failed == nullptr || VaultStatusOf(*errors[i]) == 400)
+      failed = &*errors[i];
   }
   int status = 200;
-  if (failed != 0 && mixed == Mixed::kFails) {
-    const auto wanted = body.fields.Number("partial_failure_response_code");
-    status = done && wanted && *wanted >= 200 && *wanted <= 599 ? static_cast<int>(*wanted) : failed;
-  }
+  if (failed != nullptr && mixed == Mixed::kFails)
+    status = done && *partial != 0 ? static_cast<int>(*partial) : VaultStatusOf(*failed);
   auto reply = VaultAnswer(
       call.caller.request,
       [&](VaultObject& data) {
@@ -112,33 +115,30 @@ http::ServiceReply ForEach(const VaultItemsCall& call, Mixed mixed, const Read& 
         out += ']';
       },
       status, size + 100 * all.size());
+  if (failed != nullptr && status == 429) AddRetryAfter(reply, *failed);
   for (auto& result : *results) {
     if (result) Wipe(*result);
   }
   return reply;
 }
 
-// The bytes of a member in base64; "" where it is not there.
-Result<std::string> Bytes(const VaultFields& fields, std::string_view name) {
-  const auto text = fields.Text(name);
-  if (!text) return Fail(text.error());
-  return DecodeVaultBase64(*text, name);
-}
-
-Result<std::int64_t> Version(const VaultFields& fields, std::int64_t otherwise = 0) {
-  auto version = fields.Number("key_version", otherwise);
-  if (version && *version < 0) return Fail(Error::Invalid("key_version must be 0, for the latest, or a version"));
-  return version;
-}
-
 std::unexpected<Error> Missing(const std::string& what) { return Fail(Error::Invalid("missing " + what)); }
+
+// A ciphertext or signature names its own version; key_version can only confirm it.
+Status CheckVersion(const VaultFields& fields, std::int64_t otherwise, std::int64_t of_text, std::string_view what) {
+  const auto version = ReadVaultVersion(fields, otherwise);
+  if (!version) return Fail(version.error());
+  if (*version == 0 || *version == of_text) return {};
+  return Fail(Error::Invalid(
+      fmt::format("key_version is {}, but the {} is of version {}: remove key_version", *version, what, of_text)));
+}
 
 Result<Plain> ReadPlain(const VaultFields& fields) {
   if (!fields.Has("plaintext")) return Missing("plaintext to encrypt");
-  auto bytes = Bytes(fields, "plaintext");
-  auto context = Bytes(fields, "context");
-  auto associated = Bytes(fields, "associated_data");
-  const auto version = Version(fields);
+  auto bytes = ReadVaultBytes(fields, "plaintext");
+  auto context = ReadVaultBytes(fields, "context");
+  auto associated = ReadVaultBytes(fields, "associated_data");
+  const auto version = ReadVaultVersion(fields);
   for (auto* part : {&bytes, &context, &associated}) {
     if (!*part) return Fail(std::move(*part).error());
   }
@@ -151,8 +151,8 @@ Result<Sealed> ReadSealed(const VaultFields& fields) {
   if (!text) return Fail(text.error());
   if (text->empty()) return Missing("ciphertext to decrypt");
   auto sealed = ReadVaultText(*text, "ciphertext");
-  auto context = Bytes(fields, "context");
-  auto associated = Bytes(fields, "associated_data");
+  auto context = ReadVaultBytes(fields, "context");
+  auto associated = ReadVaultBytes(fields, "associated_data");
   if (!sealed) return Fail(std::move(sealed).error());
   if (!context) return Fail(std::move(context).error());
   if (!associated) return Fail(std::move(associated).error());
@@ -172,17 +172,14 @@ struct SigningOptions {
   std::int64_t version = 0;
 };
 
-// What only concerns RSA keys (signature_algorithm, salt_length) is not looked at: clients send it with any key.
-Result<SigningOptions> ReadSigningOptions(const VaultFields& fields, std::string_view hash) {
+Result<SigningOptions> ReadSigningOptions(const VaultFields& fields, std::string_view of_path) {
   SigningOptions options;
   const auto prehashed = fields.Flag("prehashed");
   if (!prehashed) return Fail(prehashed.error());
   options.prehashed = *prehashed;
-  for (const char* name : {"hash_algorithm", "algorithm"}) {
-    const auto named = fields.Text(name);
-    if (!named) return Fail(named.error());
-    if (hash.empty()) hash = *named;
-  }
+  const auto named = ReadVaultHashName(of_path, fields);
+  if (!named) return Fail(named.error());
+  const std::string_view hash = *named;
   if (hash == "none" && !options.prehashed) return Fail(Error::Invalid("hash_algorithm none needs prehashed: true"));
   if (!hash.empty() && hash != "none") {
     const auto found = FindVaultHash(hash);
@@ -195,17 +192,15 @@ Result<SigningOptions> ReadSigningOptions(const VaultFields& fields, std::string
     options.form = VaultAlphabet::kUrl;
   else if (!marshaling->empty() && *marshaling != "asn1")
     return Fail(Error::Invalid("marshaling_algorithm must be asn1 or jws"));
-  const auto version = Version(fields);
+  const auto version = ReadVaultVersion(fields);
   if (!version) return Fail(version.error());
   options.version = *version;
   return options;
 }
 
 Result<std::string> ReadDigest(const VaultFields& fields, const SigningOptions& options) {
-  if (const auto context = fields.Text("context"); !context || !context->empty())
-    return Fail(Error::Invalid("context is not taken for signatures"));
   if (!fields.Has("input")) return Missing("input");
-  auto input = Bytes(fields, "input");
+  auto input = ReadVaultBytes(fields, "input");
   if (!input) return input;
   if (!options.prehashed) return DigestForP256(crypto::Digest(options.hash, *input));
   if (input->size() < 20 || input->size() > 64)
@@ -215,6 +210,19 @@ Result<std::string> ReadDigest(const VaultFields& fields, const SigningOptions& 
 
 }  // namespace
 
+Result<std::string> ReadVaultBytes(const VaultFields& fields, std::string_view name) {
+  const auto text = fields.Text(name);
+  if (!text) return Fail(text.error());
+  return DecodeVaultBase64(*text, name);
+}
+
+Result<std::int64_t> ReadVaultVersion(const VaultFields& fields, std::int64_t otherwise) {
+  const auto version = fields.Number("key_version");
+  if (!version) return Fail(version.error());
+  if (*version < 0) return Fail(Error::Invalid("key_version must be 0, for the latest, or a version"));
+  return *version == 0 ? otherwise : *version;
+}
+
 http::ServiceReply VaultEncrypt(const VaultItemsCall& call) {
   return ForEach<Plain>(
       call, Mixed::kFails, ReadPlain,
@@ -223,8 +231,14 @@ http::ServiceReply VaultEncrypt(const VaultItemsCall& call) {
 }
 
 http::ServiceReply VaultDecrypt(const VaultItemsCall& call) {
+  const auto read = [](const VaultFields& fields) -> Result<Sealed> {
+    auto sealed = ReadSealed(fields);
+    if (!sealed) return sealed;
+    if (const Status same = CheckVersion(fields, 0, sealed->version, "ciphertext"); !same) return Fail(same.error());
+    return sealed;
+  };
   return ForEach<Sealed>(
-      call, Mixed::kFails, ReadSealed,
+      call, Mixed::kFails, read,
       [&](const std::vector<Sealed>& items) { return call.operations.Decrypt(call.caller, call.key, items); },
       [](VaultObject& data, const std::string& plaintext) { data.Base64("plaintext", plaintext); });
 }
@@ -232,7 +246,7 @@ http::ServiceReply VaultDecrypt(const VaultItemsCall& call) {
 http::ServiceReply VaultRewrap(const VaultItemsCall& call) {
   std::vector<std::int64_t> versions;
   const auto read = [&](const VaultFields& fields) -> Result<Sealed> {
-    const auto version = Version(fields);
+    const auto version = ReadVaultVersion(fields);
     if (!version) return Fail(version.error());
     auto sealed = ReadSealed(fields);
     if (sealed) versions.push_back(*version);
@@ -250,7 +264,7 @@ http::ServiceReply VaultSign(const VaultItemsCall& call, std::string_view hash) 
   const auto read = [&](const VaultFields& fields) -> Result<ToSign> {
     auto digest = ReadDigest(fields, *options);
     if (!digest) return Fail(std::move(digest).error());
-    const auto version = Version(fields, options->version);
+    const auto version = ReadVaultVersion(fields, options->version);
     if (!version) return Fail(version.error());
     return ToSign{*std::move(digest), *version};
   };
@@ -269,12 +283,13 @@ http::ServiceReply VaultVerify(const VaultItemsCall& call, std::string_view hash
   const auto options = ReadSigningOptions(call.body.fields, hash);
   if (!options) return VaultFailure(options.error());
   const auto read = [&](const VaultFields& fields) -> Result<ToVerify> {
-    if (fields.Has("hmac")) return Fail(Error::Invalid("hmac is not offered: give a signature"));
     const auto text = fields.Text("signature");
     if (!text) return Fail(text.error());
     if (text->empty()) return Missing("signature to verify");
     auto signature = ReadVaultText(*text, "signature", options->form);
     if (!signature) return Fail(std::move(signature).error());
+    if (const Status same = CheckVersion(fields, options->version, signature->version, "signature"); !same)
+      return Fail(same.error());
     if (options->form == VaultAlphabet::kUrl) {
       auto der = crypto::EcdsaToDer(signature->bytes);
       if (!der) return Fail(std::move(der).error());

@@ -1,6 +1,7 @@
 // Operations of Vault's transit engine that take one item or a batch of them: encrypt, decrypt, rewrap, sign, verify.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -9,6 +10,11 @@
 #include "src/http/service.h"
 
 namespace rempart::keys {
+
+// The bytes of a member in base64; "" where it is not there.
+Result<std::string> ReadVaultBytes(const VaultFields& fields, std::string_view name);
+// key_version; `otherwise` where it is 0 or not there.
+Result<std::int64_t> ReadVaultVersion(const VaultFields& fields, std::int64_t otherwise = 0);
 
 struct VaultItemsCall {
   Operations& operations;

@@ -101,6 +101,7 @@ std::string VaultErrors(std::string_view why) {
 http::ServiceReply VaultFailure(int status, std::string_view why) { return Reply(status, VaultErrors(why)); }
 
 int VaultStatusOf(const Error& error) {
+  if (error.http_status == 429) return 429;
   switch (error.kind) {
     case ErrorKind::kDenied:
       return 403;
@@ -127,11 +128,14 @@ http::ServiceReply VaultFailure(const Error& error) {
   std::string why = error.message;
   if (status == 403 && why.find("permission denied") == why.npos) why = "permission denied: " + why;
   http::ServiceReply reply = VaultFailure(status, why);
-  if (error.retry_after) {
-    const auto seconds = std::chrono::ceil<std::chrono::seconds>(*error.retry_after).count();
-    reply.headers.emplace_back("Retry-After", std::to_string(seconds));
-  }
+  AddRetryAfter(reply, error);
   return reply;
+}
+
+void AddRetryAfter(http::ServiceReply& reply, const Error& error) {
+  if (!error.retry_after && reply.status != 429) return;
+  const auto seconds = std::chrono::ceil<std::chrono::seconds>(error.retry_after.value_or(std::chrono::seconds(1)));
+  reply.headers.emplace_back("Retry-After", std::to_string(std::max<std::int64_t>(1, seconds.count())));
 }
 
 }  // namespace rempart::keys

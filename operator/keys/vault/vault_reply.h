@@ -52,8 +52,10 @@ http::ServiceReply VaultNothing();  // 204
 http::ServiceReply VaultFailure(int status, std::string_view why);
 std::string VaultErrors(std::string_view why);
 // With the status that clients understand: 403 (whose text has "permission denied", since Go clients then log in anew),
-// 400, or 503 and 500, at which they try again.
+// 400, or 429 (Error::http_status), 503 and 500, at which they try again.
 http::ServiceReply VaultFailure(const Error& error);
 int VaultStatusOf(const Error& error);
+// Where the error has a time, and always for a 429: whole seconds, at least 1.
+void AddRetryAfter(http::ServiceReply& reply, const Error& error);
 
 }  // namespace rempart::keys

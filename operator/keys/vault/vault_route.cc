@@ -53,7 +53,8 @@ Verb VerbOf(std::string_view method, const VaultRoute& route) {
   if (method == "DELETE") return Verb::kDelete;
   if (method == "LIST") return Verb::kList;
   if (method != "GET" && method != "HEAD") return Verb::kOther;
-  return route.Query("list") == "true" ? Verb::kList : Verb::kRead;
+  const auto list = route.Query("list");
+  return list == "true" || list == "1" ? Verb::kList : Verb::kRead;
 }
 
 }  // namespace

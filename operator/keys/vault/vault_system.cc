@@ -47,12 +47,14 @@ http::ServiceReply VaultSystem::Answer(const VaultRoute& route, const Caller& ca
 }
 
 http::ServiceReply VaultSystem::Health(const VaultRoute& route) const {
-  const bool ready = operations_.Ready().has_value();
+  const Status state = operations_.Ready();
+  const bool ready = state.has_value();
   const int status = ready ? WantedStatus(route, "activecode", 200) : WantedStatus(route, "sealedcode", 503);
   return VaultPlain(
       [&](VaultObject& body) {
         body.Flag("initialized", true);
         body.Flag("sealed", !ready);
+        if (!ready) body.Text("reason", state.error().message);
         body.Flag("standby", false);
         body.Flag("performance_standby", false);
         body.Number("server_time_utc",

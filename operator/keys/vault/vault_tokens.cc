@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <string_view>
 #include <utility>
 
+#include "operator/keys/vault/vault_parameters.h"
 #include "operator/keys/vault/vault_reply.h"
 #include "src/crypto/secret.h"
 
@@ -21,6 +23,13 @@ void WriteWho(std::string& out, const Session& session) {
   who.Text("service_account_namespace", session.ns);
   who.Text("service_account_uid", session.service_account_uid);
   who.Text("service_account_secret_name", "");
+}
+
+// A token that was read from a file often ends with a newline.
+std::string_view WithoutSpace(std::string_view text) {
+  constexpr std::string_view kSpace = " \t\r\n";
+  const std::size_t first = text.find_first_not_of(kSpace);
+  return first == text.npos ? std::string_view() : text.substr(first, text.find_last_not_of(kSpace) + 1 - first);
 }
 
 // "increment": seconds, or a duration as Go has it.
@@ -49,16 +58,19 @@ http::ServiceReply VaultTokens::Answer(const VaultRoute& route, const VaultBody&
       return VaultFailure(400, "tokens are only given for a login with a service account's token");
     if (route.verb != Verb::kWrite && (route.verb != Verb::kRead || !reads))
       return VaultFailure(405, "unsupported operation: wrong method for this path");
+    const bool renews = last.starts_with("renew");
+    if (const Status taken = CheckVaultParameters(renews ? VaultCall::kRenew : VaultCall::kToken, route, body); !taken)
+      return VaultFailure(taken.error());
+    const auto token = body.fields.Text("token");
+    if (!token) return VaultFailure(token.error());
+    if (last.ends_with("-self") && !token->empty() && *token != caller.token)
+      return VaultFailure(400, "token differs from the request's own: for another token, use the path without -self");
     Caller whose = caller;
-    if (!last.ends_with("-self")) {  // another token, which who has it may look at, renew and revoke as well
-      const auto token = body.fields.Text("token");
-      if (!token) return VaultFailure(token.error());
-      if (!token->empty()) whose.token = *token;
-    }
+    if (!token->empty()) whose.token = *token;  // whoever has a token may look it up, renew and revoke it
     http::ServiceReply reply;
     if (reads) {
       reply = LookUp(whose);
-    } else if (last.starts_with("renew")) {
+    } else if (renews) {
       reply = Renew(body.fields, whose);
     } else {
       const Status revoked = operations_.Revoke(whose);
@@ -69,18 +81,22 @@ http::ServiceReply VaultTokens::Answer(const VaultRoute& route, const VaultBody&
   }
   if (parts >= 2 && last == "login") {
     if (route.verb != Verb::kWrite) return VaultFailure(405, "unsupported operation: log in with POST or PUT");
-    return Login(body.fields, caller, std::move(stop));
+    return Login(route, body, caller, std::move(stop));
   }
   return VaultFailure(400, "logins are not configured here: a TenantKey says who may use it (spec.allow)");
 }
 
-http::ServiceReply VaultTokens::Login(const VaultFields& fields, const Caller& caller, std::stop_token stop) const {
-  const auto jwt = fields.Text("jwt");
-  const auto role = fields.Text("role");
+http::ServiceReply VaultTokens::Login(const VaultRoute& route, const VaultBody& body, const Caller& caller,
+                                      std::stop_token stop) const {
+  const auto jwt = body.fields.Text("jwt");
+  const auto role = body.fields.Text("role");
   if (!jwt) return VaultFailure(jwt.error());
   if (!role) return VaultFailure(role.error());
-  if (jwt->empty()) return VaultFailure(400, "missing jwt: the token of a service account that a pod runs as");
-  std::string token(*jwt);
+  if (WithoutSpace(*jwt).empty())
+    return VaultFailure(400, "missing jwt: the token of a service account that a pod runs as");
+  if (const Status taken = CheckVaultParameters(VaultCall::kLogin, route, body); !taken)
+    return VaultFailure(taken.error());
+  std::string token(WithoutSpace(*jwt));
   Caller nobody = caller;  // a token of before, which command lines send along, counts for nothing
   crypto::WipeBytes(nobody.token);
   nobody.token.clear();

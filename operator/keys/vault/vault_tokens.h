@@ -19,7 +19,8 @@ class VaultTokens {
                             std::stop_token stop) const;
 
  private:
-  http::ServiceReply Login(const VaultFields& fields, const Caller& caller, std::stop_token stop) const;
+  http::ServiceReply Login(const VaultRoute& route, const VaultBody& body, const Caller& caller,
+                           std::stop_token stop) const;
   http::ServiceReply LookUp(const Caller& caller) const;
   http::ServiceReply Renew(const VaultFields& fields, const Caller& caller) const;
   http::ServiceReply LoggedIn(const Result<Session>& session, const Caller& caller) const;

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "operator/keys/vault/vault_hash.h"
 #include "operator/keys/vault/vault_items.h"
+#include "operator/keys/vault/vault_parameters.h"
 #include "operator/keys/vault/vault_reply.h"
 #include "operator/keys/vault/vault_text.h"
 #include "src/base/text.h"
@@ -58,6 +60,47 @@ const Elsewhere* FindElsewhere(std::string_view operation) {
   return found == kElsewhere.end() ? nullptr : found;
 }
 
+// The operations that only take a write.
+constexpr std::array<std::pair<std::string_view, VaultCall>, 8> kWrites = {{
+    {"encrypt", VaultCall::kEncrypt},
+    {"decrypt", VaultCall::kDecrypt},
+    {"rewrap", VaultCall::kRewrap},
+    {"sign", VaultCall::kSign},
+    {"verify", VaultCall::kVerify},
+    {"datakey", VaultCall::kDataKey},
+    {"random", VaultCall::kRandom},
+    {"hash", VaultCall::kHash},
+}};
+
+std::string_view TypeOf(const KeyDescription& key) {
+  return key.algorithm == "aes256-gcm" ? std::string_view("aes256-gcm96") : key.algorithm;
+}
+
+Result<std::string_view> ReadFormat(const VaultFields& fields, std::string_view otherwise) {
+  const auto format = fields.Text("format");
+  if (!format) return Fail(format.error());
+  if (format->empty()) return otherwise;
+  if (*format != "hex" && *format != "base64") return Fail(Error::Invalid("format must be hex or base64"));
+  return *format;
+}
+
+// Of "random", "random/32" or "random/platform/32". Every source is the HSM.
+Result<std::int64_t> ReadRandomCount(const VaultRoute& route, const VaultFields& fields) {
+  auto rest = std::span(route.parts).subspan(1);
+  if (!rest.empty() && (rest[0] == "platform" || rest[0] == "seal" || rest[0] == "all")) rest = rest.subspan(1);
+  if (rest.empty()) return fields.Number("bytes", 32);
+  const char* const end = rest[0].data() + rest[0].size();
+  std::int64_t named = 0;
+  const auto [stopped, bad] = std::from_chars(rest[0].data(), end, named);
+  if (rest.size() > 1 || bad != std::errc{} || stopped != end)
+    return Fail(Error::Invalid("the path must be random/BYTES"));
+  const auto count = fields.Number("bytes");
+  if (!count) return Fail(count.error());
+  if (*count != 0 && *count != named)
+    return Fail(Error::Invalid("bytes differs from the number in the path: give one"));
+  return named;
+}
+
 bool May(const KeyDescription& key, std::string_view operation) {
   return std::ranges::find(key.operations, operation) != key.operations.end();
 }
@@ -66,7 +109,7 @@ void WriteKey(VaultObject& data, const KeyDescription& key) {
   const bool symmetric = key.algorithm == "aes256-gcm";
   const std::int64_t first = key.versions.empty() ? 1 : key.versions.front().version;
   data.Text("name", key.name);
-  data.Text("type", symmetric ? "aes256-gcm96" : key.algorithm);
+  data.Text("type", TypeOf(key));
   data.Number("latest_version", key.latest_version);
   data.Number("min_available_version", 0);
   data.Number("min_decryption_version", first);
@@ -109,20 +152,22 @@ Error NoVaultKey(const std::string& name) {
 http::ServiceReply VaultTransit::Answer(const VaultRoute& route, const VaultBody& body, const Caller& caller) const {
   const std::string operation(route.Part(0));
   const std::size_t parts = route.parts.size();
-  if (operation == "keys") return Keys(route, caller);
+  if (operation == "keys") return Keys(route, body, caller);
   if (const Elsewhere* elsewhere = FindElsewhere(operation)) return VaultFailure(400, elsewhere->instead);
 
-  const bool known = operation == "encrypt" || operation == "decrypt" || operation == "rewrap" ||
-                     operation == "datakey" || operation == "sign" || operation == "verify" || operation == "random" ||
-                     operation == "hash";
-  if (!known) return VaultFailure(404, "unsupported path");
+  const auto* const known = std::ranges::find(kWrites, operation, &std::pair<std::string_view, VaultCall>::first);
+  if (known == kWrites.end()) return VaultFailure(404, "unsupported path");
   if (route.verb != Verb::kWrite) return WrongMethod();
+  const bool signing = operation == "sign" || operation == "verify";
+  const bool of_items = signing || operation == "encrypt" || operation == "decrypt" || operation == "rewrap";
+  if (of_items && (parts < 2 || parts > (signing ? 3 : 2))) return VaultFailure(404, "unsupported path");
+  if (const Status taken = CheckVaultParameters(known->second, route, body, route.Part(operation == "datakey" ? 2 : 1));
+      !taken)
+    return VaultFailure(taken.error());
   if (operation == "datakey") return MakeDataKey(route, body.fields, caller);
   if (operation == "random") return Random(route, body.fields, caller);
   if (operation == "hash") return Hash(route, body.fields, caller);
 
-  const bool signing = operation == "sign" || operation == "verify";
-  if (parts < 2 || parts > (signing ? 3 : 2)) return VaultFailure(404, "unsupported path");
   const std::string& key = route.parts[1];
   if (!MayBeName(key)) return VaultFailure(NoVaultKey(key));
   const VaultItemsCall call{operations_, caller, key, body};
@@ -132,23 +177,45 @@ http::ServiceReply VaultTransit::Answer(const VaultRoute& route, const VaultBody
   return operation == "sign" ? VaultSign(call, route.Part(2)) : VaultVerify(call, route.Part(2));
 }
 
-http::ServiceReply VaultTransit::Keys(const VaultRoute& route, const Caller& caller) const {
-  if (route.parts.size() == 1) return route.verb == Verb::kList ? List(caller) : WrongMethod();
+http::ServiceReply VaultTransit::Keys(const VaultRoute& route, const VaultBody& body, const Caller& caller) const {
+  if (route.parts.size() == 1) {
+    if (route.verb != Verb::kList) return WrongMethod();
+    const Status taken = CheckVaultParameters(VaultCall::kListKeys, route, body);
+    return taken ? List(caller) : VaultFailure(taken.error());
+  }
   const std::string& name = route.parts[1];
   const std::string_view what = route.Part(2);
   if (what == "rotate" && route.parts.size() == 3) {
     if (route.verb != Verb::kWrite) return WrongMethod();
+    if (const Status taken = CheckVaultParameters(VaultCall::kRotate, route, body, name); !taken)
+      return VaultFailure(taken.error());
     return MayBeName(name) ? Describe(operations_.Rotate(caller, name), name, caller) : VaultFailure(NoVaultKey(name));
   }
   if (const Elsewhere* elsewhere = FindElsewhere(what)) return VaultFailure(400, elsewhere->instead);
   if (!what.empty()) return VaultFailure(404, "unsupported path");
   if (route.verb == Verb::kDelete)
     return VaultFailure(400, "keys are not deleted here: kubectl delete its TenantKey, which takes the key out of use");
-  if (route.verb != Verb::kRead && route.verb != Verb::kWrite) return WrongMethod();
+  if (route.verb == Verb::kWrite) return CreateKey(route, body, caller);
+  if (route.verb != Verb::kRead) return WrongMethod();
   const Result<KeyDescription> key =
       MayBeName(name) ? operations_.Describe(caller, name) : Fail(Error::NotFound("no such name"));
-  // Who reads wants to know whether it is there. Who writes wants to have it: where it is, that is done.
-  if (!key && key.error().kind == ErrorKind::kNotFound && route.verb == Verb::kRead) return VaultFailure(404, "");
+  if (!key && key.error().kind == ErrorKind::kNotFound) return VaultFailure(404, "");
+  return Describe(key, name, caller);
+}
+
+// Only a TenantKey creates a key. Where one exists that is what the caller asks for, setup scripts can go on.
+http::ServiceReply VaultTransit::CreateKey(const VaultRoute& route, const VaultBody& body, const Caller& caller) const {
+  const std::string& name = route.parts[1];
+  if (const Status taken = CheckVaultParameters(VaultCall::kCreateKey, route, body, name); !taken)
+    return VaultFailure(taken.error());
+  const auto type = body.fields.Text("type");
+  if (!type) return VaultFailure(type.error());
+  if (!MayBeName(name)) return VaultFailure(NoVaultKey(name));
+  const auto key = operations_.Describe(caller, name);
+  if (key && !type->empty() && *type != TypeOf(*key)) {
+    return VaultFailure(400, "type differs from that of the existing key, " + std::string(TypeOf(*key)) +
+                                 ": for another type, create a TenantKey with that spec.algorithm");
+  }
   return Describe(key, name, caller);
 }
 
@@ -173,16 +240,22 @@ http::ServiceReply VaultTransit::MakeDataKey(const VaultRoute& route, const Vaul
     return VaultFailure(400, "the path must be datakey/plaintext/KEY or datakey/wrapped/KEY");
   const std::string& name = route.parts[2];
   if (!MayBeName(name)) return VaultFailure(NoVaultKey(name));
-  const auto bits = fields.Number("bits", 256);
+  auto bits = fields.Number("bits");
   if (!bits) return VaultFailure(bits.error());
+  if (*bits == 0) *bits = 256;
   if (*bits != 128 && *bits != 256 && *bits != 512) return VaultFailure(400, "bits must be 128, 256 or 512");
-  const auto encoded = fields.Text("context");
-  if (!encoded) return VaultFailure(encoded.error());
-  const auto context = DecodeVaultBase64(*encoded, "context");
+  auto context = ReadVaultBytes(fields, "context");
   if (!context) return VaultFailure(context.error());
-  if (const auto version = fields.Number("key_version"); !version || *version != 0)
-    return VaultFailure(400, "key_version is not taken for data keys: they are wrapped with the latest version");
-  auto key = operations_.MakeDataKey(caller, name, static_cast<std::size_t>(*bits / 8), *context, form == "plaintext");
+  auto associated = ReadVaultBytes(fields, "associated_data");
+  if (!associated) return VaultFailure(associated.error());
+  const auto version = ReadVaultVersion(fields);
+  if (!version) return VaultFailure(version.error());
+  auto key = operations_.MakeDataKey(caller, name,
+                                     {.bytes = static_cast<std::size_t>(*bits / 8),
+                                      .context = *std::move(context),
+                                      .associated = *std::move(associated),
+                                      .version = *version,
+                                      .with_plaintext = form == "plaintext"});
   if (!key) return VaultFailure(key.error().kind == ErrorKind::kNotFound ? NoVaultKey(name) : key.error());
   auto reply = VaultAnswer(caller.request, [&](VaultObject& data) {
     data.Text("ciphertext", WriteVaultText({key->wrapped.bytes, key->wrapped.version}));
@@ -193,24 +266,14 @@ http::ServiceReply VaultTransit::MakeDataKey(const VaultRoute& route, const Vaul
   return reply;
 }
 
-// "random", "random/32", and "random/platform/32", whose source is ours in any case.
 http::ServiceReply VaultTransit::Random(const VaultRoute& route, const VaultFields& fields,
                                         const Caller& caller) const {
-  auto count = fields.Number("bytes", 32);
-  const std::string_view last = route.parts.size() > 1 ? std::string_view(route.parts.back()) : "";
-  if (!last.empty() && last != "platform" && last != "seal" && last != "all") {
-    const char* const end = last.data() + last.size();
-    std::int64_t named = 0;
-    const auto [stopped, bad] = std::from_chars(last.data(), end, named);
-    if (bad != std::errc{} || stopped != end) return VaultFailure(400, "the path must be random/BYTES");
-    count = named;
-  }
-  const auto format = fields.Text("format", "base64");
+  const auto count = ReadRandomCount(route, fields);
+  const auto format = ReadFormat(fields, "base64");
   if (!count) return VaultFailure(count.error());
   if (!format) return VaultFailure(format.error());
   if (*count < 1 || *count > kMaxRandomBytes)
     return VaultFailure(400, "bytes must be from 1 to " + std::to_string(kMaxRandomBytes));
-  if (*format != "hex" && *format != "base64") return VaultFailure(400, "format must be hex or base64");
   auto bytes = operations_.RandomBytes(caller, static_cast<std::size_t>(*count));
   if (!bytes) return VaultFailure(bytes.error());
   auto reply = VaultAnswer(
@@ -225,14 +288,14 @@ http::ServiceReply VaultTransit::Random(const VaultRoute& route, const VaultFiel
 
 // Needs no key, but somebody who is known.
 http::ServiceReply VaultTransit::Hash(const VaultRoute& route, const VaultFields& fields, const Caller& caller) const {
-  const auto named = fields.Text("algorithm", "sha2-256");
-  const auto format = fields.Text("format", "hex");
+  if (route.parts.size() > 2) return VaultFailure(404, "unsupported path");
+  const auto named = ReadVaultHashName(route.Part(1), fields);
+  const auto format = ReadFormat(fields, "hex");
   const auto input = fields.Text("input");
   for (const auto* text : {&named, &format, &input}) {
     if (!*text) return VaultFailure(text->error());
   }
-  if (*format != "hex" && *format != "base64") return VaultFailure(400, "format must be hex or base64");
-  const auto hash = FindVaultHash(route.parts.size() > 1 ? route.Part(1) : *named);
+  const auto hash = FindVaultHash(named->empty() ? "sha2-256" : *named);
   if (!hash) return VaultFailure(hash.error());
   auto bytes = DecodeVaultBase64(*input, "input");
   if (!bytes) return VaultFailure(bytes.error());

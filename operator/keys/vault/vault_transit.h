@@ -16,7 +16,8 @@ class VaultTransit {
   http::ServiceReply Answer(const VaultRoute& route, const VaultBody& body, const Caller& caller) const;
 
  private:
-  http::ServiceReply Keys(const VaultRoute& route, const Caller& caller) const;
+  http::ServiceReply Keys(const VaultRoute& route, const VaultBody& body, const Caller& caller) const;
+  http::ServiceReply CreateKey(const VaultRoute& route, const VaultBody& body, const Caller& caller) const;
   http::ServiceReply List(const Caller& caller) const;
   http::ServiceReply MakeDataKey(const VaultRoute& route, const VaultFields& fields, const Caller& caller) const;
   http::ServiceReply Random(const VaultRoute& route, const VaultFields& fields, const Caller& caller) const;

@@ -87,12 +87,12 @@ class FakeOperations final : public Operations {
       return Sealed{item.bytes, wanted == 0 ? 2 : wanted};
     });
   }
-  Result<DataKey> MakeDataKey(const Caller& caller, const std::string& key, std::size_t bytes,
-                              const std::string& context, bool with_plaintext) override {
+  Result<DataKey> MakeDataKey(const Caller& caller, const std::string& key, const DataKeyRequest& request) override {
     const auto known = OfKey("datakey", caller, key);
     if (!known) return Fail(known.error());
-    const std::string made(bytes, 'k');
-    return DataKey{with_plaintext ? made : "", Sealed{context + "||" + made, 2}};
+    const std::string made(request.bytes, 'k');
+    return DataKey{request.with_plaintext ? made : "", Sealed{request.context + "|" + request.associated + "|" + made,
+                                                              request.version == 0 ? 2 : request.version}};
   }
   // r and s are the digest.
   Batch<Signature> Sign(const Caller& caller, const std::string& key, const std::vector<ToSign>& items) override {

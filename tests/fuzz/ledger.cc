@@ -28,8 +28,8 @@ void CheckFile(std::string_view text) {
   if (!check.bad && check.torn > 0) fuzz::Must(keys::WasNeverSynced(text.substr(check.bytes)), "half a line is torn");
   (void)keys::WasNeverSynced(text);
 
-  const keys::LedgerVerdict verdict =
-      keys::VerifyLedger({{"fuzzed", [text]() -> Result<keys::ReadSome> { return Pieces(text); }}}, {}, {});
+  const keys::RegionVerdict verdict =
+      keys::VerifyReplicas({{"fuzzed", [text]() -> Result<keys::ReadSome> { return Pieces(text); }}}, {}, {}, {});
   fuzz::Must(verdict.answer != keys::LedgerVerdict::Answer::kProven, "without a key nothing is proven");
 }
 
@@ -47,6 +47,7 @@ void CheckTexts(std::string_view text) {
     return line;
   };
   const std::string line = line_of(entry);
+  fuzz::Must(keys::ReplicaOfLine(line) == 0, "no text passes for the replica");
   fuzz::Must(line.size() <= keys::kMaxLedgerLine && line.find('\n') == line.size() - 1, "a record is one bounded line");
   const auto read = keys::test::ReadRecord(line);
   fuzz::Must(read.has_value(), "it can be read");

@@ -1,11 +1,13 @@
 #include "operator/keys/ledger/ledger.h"
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
 #include <utility>
 
+#include "operator/keys/ledger/ledger_anchor.h"
 #include "operator/keys/ledger/ledger_checkpoint.h"
 #include "operator/keys/ledger/ledger_group.h"
 #include "operator/keys/ledger/ledger_writer.h"
@@ -33,25 +35,39 @@ class GroupLedger final : public Ledger {
       : options_(std::move(options)),
         clock_(clock),
         folder_(std::move(folder)),
-        writer_(*folder_, std::move(end)),
+        writer_(*folder_, std::move(end), options_.replica),
         records_(metrics.GetGauge("rempart_ledger_records", "Number of the ledger's last record")),
         signed_(metrics.GetGauge("rempart_ledger_signed_records", "Number of the last record that was signed")),
         failures_(metrics.GetCounter("rempart_ledger_failed_appends_total", "Records that could not be written")),
         refusals_(metrics.GetCounter("rempart_ledger_failed_checkpoints_total", "Checkpoints that were not signed")) {}
 
   // `is_signed`: the process before left no record without a signature.
-  void Start(bool is_signed) {
-    // Records what was cut off. Where the disk is full, the first write that succeeds does it.
+  Status Start(bool is_signed, std::uint64_t unsigned_records) {
     const std::uint64_t found = writer_.number();
+    // Before any write: records after a closed anchor would be refused after a crash.
+    if (auto saved = SaveAnchor({HeadOf(writer_)}); !saved) return saved;
+    replicas_ = Listed(options_.replicas);
+    // A torn record must be cut off in the segment that has it.
+    if (is_signed && writer_.is_clean() && writer_.segment_size() >= options_.segment_bytes) writer_.EndSegment();
+    // Records what was cut off. Where the disk is full, the first write that succeeds does it.
     if (auto cut = writer_.Write({}, nullptr, clock_.Now()); !cut)
       log::Warn("the ledger cannot be written yet", {{"error", cut.error()}});
+    const bool sign_now = !is_signed || unsigned_records > 0 || found != writer_.number();
+    if (options_.start) {
+      LedgerEntry start = *options_.start;
+      start.unsigned_records = unsigned_records;
+      start.replicas = replicas_;
+      const LedgerEntry* const entry = &start;
+      if (auto written = writer_.Write({&entry, 1}, nullptr, clock_.Now()); !written) return written;
+      due_ = clock_.Mono() + options_.checkpoint_every;
+    }
     head_ = HeadOf(writer_);
     records_.Set(static_cast<double>(head_.number));
     if (is_signed) signed_.Set(static_cast<double>(found));
-    end_segment_ = is_signed && writer_.segment_size() >= options_.segment_bytes;
-    if (!options_.sign) return;
-    if (!is_signed || found != head_.number) due_ = clock_.Mono();
+    if (!options_.sign) return {};
+    if (sign_now) due_ = clock_.Mono();
     signer_ = std::thread([this] { SignCheckpoints(); });
+    return {};
   }
 
   ~GroupLedger() override {
@@ -65,8 +81,9 @@ class GroupLedger final : public Ledger {
   }
 
   Status Append(const LedgerEntry& entry) override {
-    if (entry.event.empty() || entry.event == kCheckpointEvent || entry.event == kCutEvent)
+    if (entry.event.empty() || entry.event == kCheckpointEvent || entry.event == kCutEvent || entry.event == kLostEvent)
       return Fail(Error::Invalid("the ledger's entry has the event \"" + entry.event + "\": want another"));
+    if (auto stalled = CheckStalled(); !stalled) return stalled;
     return Write(&entry, nullptr);
   }
 
@@ -75,7 +92,36 @@ class GroupLedger final : public Ledger {
     return head_;
   }
 
+  Status CheckStalled() const override {
+    const MonoTime began = write_began_;
+    if (began == kNever || clock_.Mono() - began <= kLedgerStall) return {};
+    return Fail(
+        Error::Transient("the ledger's disk is stalled: a write has taken more than " + FormatDuration(kLedgerStall)));
+  }
+
+  std::uint64_t anchored() const override { return anchored_; }
+
+  void SetReplicas(std::vector<int> replicas) override {
+    const LedgerEntry entry{.event = "replicas", .replicas = std::move(replicas)};
+    std::unique_lock lock(mutex_);
+    if (Listed(entry.replicas) == replicas_ && !replicas_owed_) return;
+    replicas_ = Listed(entry.replicas);  // first, so that the checkpoint of this record lists them
+    lock.unlock();
+    replicas_owed_ = !Append(entry);
+  }
+
  private:
+  // A single replica's records and checkpoints list none.
+  static std::vector<int> Listed(const std::vector<int>& all) { return all.size() > 1 ? all : std::vector<int>(); }
+
+  Status SaveAnchor(const Anchor& anchor) {
+    if (!options_.anchor) return {};
+    if (auto saved = options_.anchor->Save(anchor); !saved)
+      return Fail(std::move(saved).error().While("save the ledger's anchor"));
+    anchored_ = anchor.head.number;
+    return {};
+  }
+
   static LedgerHead HeadOf(const LedgerWriter& writer) { return {writer.number(), std::string(View(writer.hash()))}; }
 
   Status Write(const LedgerEntry* entry, OwnRecord* own) {
@@ -95,7 +141,9 @@ class GroupLedger final : public Ledger {
     if (group->own == nullptr && std::exchange(end_segment_, false)) writer_.EndSegment();
     lock.unlock();
 
+    write_began_ = clock_.Mono();
     group->result = writer_.Write(group->entries, group->own, clock_.Now());
+    write_began_ = kNever;
 
     lock.lock();
     writing_ = false;
@@ -116,11 +164,14 @@ class GroupLedger final : public Ledger {
       if (!std::exchange(failing_, true)) log::Error("the ledger cannot be written", {{"error", group.result.error()}});
       return false;
     }
+    if (head_.number == writer_.number()) return false;  // there was nothing to write
     if (std::exchange(failing_, false)) log::Info("the ledger can be written again");
     head_ = HeadOf(writer_);
     records_.Set(static_cast<double>(head_.number));
     const MonoTime before = due_;
     if (!group.entries.empty()) due_ = std::min(due_, clock_.Mono() + options_.checkpoint_every);
+    // The anchor may name a record of the lost file: a restart would be refused until there is a new one.
+    if (std::exchange(losses_, writer_.losses()) != writer_.losses()) due_ = clock_.Mono();
     // The last record of a segment is a checkpoint. A segment goes on until it is there, but not for ever.
     if (writer_.segment_size() < options_.segment_bytes) {
       ending_ = false;
@@ -148,13 +199,26 @@ class GroupLedger final : public Ledger {
         retry = std::min<Duration>(2 * retry, std::max<Duration>(options_.checkpoint_every, kCheckpointRetry));
       }
     }
+    Close(lock);
+  }
+
+  // Nobody appends any more.
+  void Close(std::unique_lock<std::mutex>& lock) {
+    lock.unlock();
+    OwnRecord check;
+    const bool in_place = Write(nullptr, &check).has_value();
+    lock.lock();
     if (due_ != kNever) (void)SignHead(lock);
+    const Anchor anchor{head_, in_place && writer_.is_clean()};
+    lock.unlock();
+    if (const Status saved = SaveAnchor(anchor); !saved)
+      log::Warn("the ledger's anchor could not be closed", {{"error", saved.error()}});
   }
 
   // Signs what the ledger ends with now, and writes the checkpoint. Lets go of the lock meanwhile.
   bool SignHead(std::unique_lock<std::mutex>& lock) {
     due_ = kNever;  // what is written from here on is not signed
-    const Checkpoint checkpoint{head_, clock_.Now()};
+    const Checkpoint checkpoint{head_, clock_.Now(), replicas_};
     lock.unlock();
     const Status done = Sign(checkpoint);
     lock.lock();
@@ -181,7 +245,7 @@ class GroupLedger final : public Ledger {
         .about = checkpoint.head.number};
     if (auto written = Write(nullptr, &record); !written) return written;
     if (!record.written) return Fail(Error::Transient("too much was written meanwhile"));
-    return {};
+    return SaveAnchor({record.head});
   }
 
   const LedgerOptions options_;
@@ -191,7 +255,13 @@ class GroupLedger final : public Ledger {
   const Gauge records_, signed_;
   const Counter failures_, refusals_;
 
-  mutable std::mutex mutex_;
+  std::atomic<MonoTime> write_began_ = kNever;
+  std::atomic<std::uint64_t> anchored_ = 0;
+  bool replicas_owed_ = false;  // of SetReplicas' caller: the last change could not be recorded
+
+  mutable std::mutex mutex_;  // guards all that follows, but the thread
+  std::vector<int> replicas_;
+  std::uint64_t losses_ = 0;  // of the writer's, those that a checkpoint was requested for
   bool writing_ = false;
   std::shared_ptr<Group> next_ = std::make_shared<Group>();  // whoever comes now belongs to it
   LedgerHead head_;
@@ -213,12 +283,19 @@ Result<std::unique_ptr<Ledger>> OpenLedger(std::unique_ptr<LedgerFolder> folder,
   auto end = FindLedgerEnd(*folder);
   if (!end) return Fail(std::move(end).error());
   const bool is_signed = end->is_signed;
+  Result<std::uint64_t> unsigned_records = 0;
+  if (options.anchor) {
+    auto anchor = options.anchor->Load();
+    if (!anchor) return Fail(std::move(anchor).error().While("load the ledger's anchor"));
+    unsigned_records = TraceLedger(*folder, {end->number, std::string(View(end->hash))}, *anchor, options.verify);
+    if (!unsigned_records) return Fail(std::move(unsigned_records).error());
+  }
   if (!end->torn.empty()) {
     log::Warn("the ledger's last record was not written to its end, and nobody was answered for it: it is cut off",
               {{"record", end->number + 1}, {"bytes", end->torn.size()}, {"folder", folder->path()}});
   }
   auto ledger = std::make_unique<GroupLedger>(std::move(folder), *std::move(end), std::move(options), clock, metrics);
-  ledger->Start(is_signed);
+  if (auto started = ledger->Start(is_signed, *unsigned_records); !started) return Fail(std::move(started).error());
   return ledger;
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,7 +22,7 @@ namespace rempart::keys {
 // What happened. Members that are empty are left out of the record. Never key material, plaintext, tokens or PINs.
 // Texts may come from outside: long ones are cut (docs/ledger.md says where), and what is no UTF-8 becomes U+FFFD.
 struct LedgerEntry {
-  std::string event;  // "use", "refusal", "login", "logout", "key-made", "start"; "checkpoint" and "cut" are its own
+  std::string event;      // see docs/ledger.md; "checkpoint", "cut" and "lost" are the ledger's own
   std::string operation;  // "encrypt", "decrypt", "sign", "verify", "datakey", "rewrap", "rotate", …
   std::string ns, key;    // the TenantKey
   std::int64_t version = 0;
@@ -31,7 +32,17 @@ struct LedgerEntry {
   std::string peer;                                         // address
   std::string reason;                                       // of a refusal
   std::int64_t count = 0;                                   // items of a batch
+  std::uint64_t unsigned_records = 0;                       // "start": found after the last checkpoint
+  std::vector<int> replicas;                                // "start", "replicas": their ordinals
+  std::string former;                                       // "new-ledger": NUMBER:HASH of the ledger before
 };
+
+class AnchorStore;
+
+// A write that takes longer counts as a stalled disk.
+inline constexpr std::chrono::seconds kLedgerStall{3};
+// Error::reason when the files are damaged or do not lead to the anchor. Trying again does not help.
+inline constexpr char kLedgerRefused[] = "LedgerRefused";
 
 struct LedgerOptions {
   std::string folder;                            // made where there is none; the one above it has to be there
@@ -41,6 +52,13 @@ struct LedgerOptions {
   // ledger's own, one call at a time; nobody who appends waits for it. Without it there are no checkpoints.
   std::function<Result<std::string>(std::string_view)> sign;
   std::string key_id;  // SHA-256 of the public key, as crypto::PublicKey::id()
+  // Both or neither. With them, only a ledger that leads to the anchor is continued: see ledger_anchor.h.
+  std::shared_ptr<AnchorStore> anchor;
+  std::function<Status(std::string_view line)> verify;  // OK if the key behind `sign` signed this checkpoint record
+  int replica = 0;                                      // whose ledger this is
+  std::vector<int> replicas;                            // all of the region, ascending
+  // Written by Open before anything is signed, with `unsigned_records` and `replicas` filled in.
+  std::optional<LedgerEntry> start;
 };
 
 struct LedgerHead {
@@ -53,9 +71,9 @@ class Ledger {
  public:
   // Goes on behind the last whole record. A torn one at the very end, which nobody was answered for, is cut off, and
   // that is recorded. Errors: kInvalid, naming file and record, where anything before the end of the last segment is
-  // damaged: nothing is overwritten then; kConflict where another process writes here; kNotFound, kTransient, kDenied
-  // from the disk. Older segments are left to `kubectl rempart ledger verify`. Clock and metrics must outlive the
-  // ledger.
+  // damaged or the ledger does not lead to its anchor (reason kLedgerRefused): nothing is overwritten or signed then;
+  // kConflict where another process writes here; kNotFound, kTransient, kDenied from the disk and the anchor. Older
+  // segments are left to `kubectl rempart ledger verify`. Clock and metrics must outlive the ledger.
   static Result<std::unique_ptr<Ledger>> Open(LedgerOptions options, Clock& clock, Metrics& metrics);
   virtual ~Ledger() = default;  // signs what is not signed yet
 
@@ -63,6 +81,14 @@ class Ledger {
   // full disk is kTransient, and heals by itself when there is room. kInvalid: an event that is the ledger's own.
   virtual Status Append(const LedgerEntry& entry) = 0;
   virtual LedgerHead head() const = 0;
+  // kTransient while one write has taken longer than kLedgerStall. Append then fails at once. Never waits for the disk.
+  virtual Status CheckStalled() const { return {}; }
+  // The number of the record that the saved anchor names; 0 for none. Open needs no segment that ends before it.
+  virtual std::uint64_t anchored() const { return 0; }
+  // The ordinals of all the region's replicas, which checkpoints list. A change is recorded, so this may wait for the
+  // disk. One thread at a time.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep it
+  virtual void SetReplicas(std::vector<int> /*replicas*/) {}
 };
 
 }  // namespace rempart::keys

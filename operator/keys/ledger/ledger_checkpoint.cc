@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <limits>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -40,17 +41,27 @@ Result<Checkpoint> ReadStatement(std::string_view payload) {
   if (!head) return wrong("subject", "a record's number as the name, and its SHA-256");
   const auto time = ParseTime(TextAtPointer(*statement, "/predicate/time"));
   if (!time) return wrong("predicate.time", "a time like 2026-11-22T10:23:00.000000Z");
-  return Checkpoint{*std::move(head), *time};
+  Checkpoint checkpoint{*std::move(head), *time};
+  const Json::json_pointer replicas("/predicate/replicas");
+  if (!statement->contains(replicas)) return checkpoint;
+  if (!statement->at(replicas).is_array()) return wrong("predicate.replicas", "a list of ordinals");
+  for (const Json& replica : statement->at(replicas)) {
+    if (!replica.is_number_unsigned() || replica.get<std::uint64_t>() > std::numeric_limits<int>::max())
+      return wrong("predicate.replicas", "a list of ordinals");
+    checkpoint.replicas.push_back(replica.get<int>());
+  }
+  return checkpoint;
 }
 
 }  // namespace
 
 std::string CheckpointStatement(const Checkpoint& checkpoint) {
-  const Json json = {{"_type", perimeter::kStatementType},
-                     {"subject", Json::array({{{"name", std::to_string(checkpoint.head.number)},
-                                               {"digest", {{"sha256", checkpoint.head.hash}}}}})},
-                     {"predicateType", kCheckpointPredicate},
-                     {"predicate", {{"time", FormatMicroTime(checkpoint.time)}}}};
+  Json json = {{"_type", perimeter::kStatementType},
+               {"subject", Json::array({{{"name", std::to_string(checkpoint.head.number)},
+                                         {"digest", {{"sha256", checkpoint.head.hash}}}}})},
+               {"predicateType", kCheckpointPredicate},
+               {"predicate", {{"time", FormatMicroTime(checkpoint.time)}}}};
+  if (!checkpoint.replicas.empty()) json["predicate"]["replicas"] = checkpoint.replicas;
   return json.dump();
 }
 

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "operator/keys/ledger/ledger.h"
 #include "src/base/clock.h"
@@ -17,8 +18,9 @@ namespace rempart::keys {
 inline constexpr std::string_view kCheckpointPredicate = "https://rempart.dev/ledger-checkpoint/v1";
 
 struct Checkpoint {
-  LedgerHead head;  // the record that is signed
-  WallTime time{};  // when it was, to the microsecond
+  LedgerHead head;            // the record that is signed
+  WallTime time{};            // when it was, to the microsecond
+  std::vector<int> replicas;  // all of the region, if there are several: each has a ledger
   bool operator==(const Checkpoint&) const = default;
 };
 

@@ -42,9 +42,22 @@ class Descriptor {
     return result == 0 ? Status() : Fail(DiskError(doing, path_, errno));
   }
 
+  // The size of what the path leads to. kNotFound if that is not what is open.
+  Result<std::uint64_t> SizeByPath() {
+    struct stat about {};
+    if (!identity_) {
+      if (auto done = Done("stat", ::fstat(fd_, &about)); !done) return Fail(std::move(done).error());
+      identity_ = {about.st_dev, about.st_ino};
+    }
+    if (auto done = Done("stat", ::stat(path_.c_str(), &about)); !done) return Fail(std::move(done).error());
+    if (identity_ != std::pair(about.st_dev, about.st_ino)) return Fail(Error::NotFound(path_ + " was replaced"));
+    return static_cast<std::uint64_t>(about.st_size);
+  }
+
  private:
   int fd_;
   std::string path_;
+  std::optional<std::pair<dev_t, ino_t>> identity_;
 };
 
 class DiskFile final : public LedgerFile {
@@ -56,6 +69,7 @@ class DiskFile final : public LedgerFile {
     if (auto done = file_.Done("look at", ::fstat(file_.fd(), &about)); !done) return Fail(std::move(done).error());
     return static_cast<std::uint64_t>(about.st_size);
   }
+  Result<std::uint64_t> SizeByPath() override { return file_.SizeByPath(); }
   Result<std::size_t> Read(std::uint64_t offset, char* to, std::size_t bytes) override {
     for (;;) {
       const ssize_t read = ::pread(file_.fd(), to, bytes, static_cast<off_t>(offset));
@@ -108,6 +122,11 @@ class DiskFolder final : public LedgerFolder {
 
   Result<std::unique_ptr<LedgerFile>> Open(const std::string& name) override { return OpenFile(name, O_RDWR); }
   Result<std::unique_ptr<LedgerFile>> Create(const std::string& name) override {
+    if (const auto there = folder_.SizeByPath(); !there) {
+      if (there.error().kind != ErrorKind::kNotFound) return Fail(there.error());
+      return Fail(Error::Transient(fmt::format(
+          "the folder {} was moved, removed or replaced: move it back, or restart the service", folder_.path())));
+    }
     return OpenFile(name, O_RDWR | O_CREAT | O_EXCL);
   }
   Status Sync() override { return folder_.Done("sync", ::fsync(folder_.fd())); }

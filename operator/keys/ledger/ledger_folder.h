@@ -19,6 +19,8 @@ class LedgerFile {
  public:
   virtual ~LedgerFile() = default;
   virtual Result<std::uint64_t> Size() = 0;
+  // The same, asked by its full path. kNotFound if that no longer leads to this file.
+  virtual Result<std::uint64_t> SizeByPath() = 0;
   virtual Result<std::size_t> Read(std::uint64_t offset, char* to, std::size_t bytes) = 0;  // 0 at the end
   virtual Status Write(std::uint64_t offset, std::string_view bytes) = 0;                   // all, or some and an error
   virtual Status Truncate(std::uint64_t size) = 0;
@@ -31,8 +33,9 @@ class LedgerFolder {
   virtual std::string path() const = 0;
   virtual Status Lock() = 0;  // for as long as the folder lives. kConflict: another process has it
   virtual Result<std::vector<std::string>> List() = 0;
-  virtual Result<std::unique_ptr<LedgerFile>> Open(const std::string& name) = 0;    // kNotFound
-  virtual Result<std::unique_ptr<LedgerFile>> Create(const std::string& name) = 0;  // never one that is there
+  virtual Result<std::unique_ptr<LedgerFile>> Open(const std::string& name) = 0;  // kNotFound
+  // Never one that is there. kTransient while path() does not lead to this folder.
+  virtual Result<std::unique_ptr<LedgerFile>> Create(const std::string& name) = 0;
   virtual Status Sync() = 0;  // names of new files are on the disk
 };
 // Makes the folder where there is none.

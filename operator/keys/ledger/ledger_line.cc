@@ -1,9 +1,11 @@
 #include "operator/keys/ledger/ledger_line.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
+#include <limits>
 #include <system_error>
 
 #include "src/base/text.h"
@@ -156,9 +158,24 @@ void AddMembers(std::string& out, const LedgerEntry& entry) {
   AddText(out, "request", entry.request, kMaxName);
   AddText(out, "peer", entry.peer, kMaxName);
   AddText(out, "reason", entry.reason, kMaxReason);
+  if (entry.unsigned_records > 0) AddNumber(out, "unsigned", entry.unsigned_records);
+  if (!entry.replicas.empty()) out += fmt::format(R"(,"replicas":[{}])", fmt::join(entry.replicas, ","));
+  AddText(out, "former", entry.former, kMaxName);
 }
 
-void EndLine(std::string& out) { out += "}\n"; }
+void EndLine(std::string& out, int replica) {
+  if (replica > 0) AddNumber(out, "replica", static_cast<std::uint64_t>(replica));
+  out += "}\n";
+}
+
+int ReplicaOfLine(std::string_view line) {
+  const auto comma = line.rfind(',');
+  if (comma == line.npos) return 0;
+  std::string_view rest = line.substr(comma);
+  std::uint64_t replica = 0;
+  const bool has = Take(rest, R"(,"replica":)") && TakeNumber(rest, replica) && rest == "}\n";
+  return has && replica <= std::numeric_limits<int>::max() ? static_cast<int>(replica) : 0;
+}
 
 std::string ToText(const LedgerHead& head) { return fmt::format("{}:{}", head.number, head.hash); }
 

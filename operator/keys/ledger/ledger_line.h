@@ -22,7 +22,7 @@ inline std::string_view View(const LedgerHash& hash) { return {hash.data(), hash
 bool IsLedgerHash(std::string_view text);
 LedgerHash NoHash();  // 64 zeros: what the first record has in the place of the one before
 
-inline constexpr std::string_view kCheckpointEvent = "checkpoint", kCutEvent = "cut";
+inline constexpr std::string_view kCheckpointEvent = "checkpoint", kCutEvent = "cut", kLostEvent = "lost";
 
 struct LineStart {  // views into the line
   std::uint64_t number = 0;
@@ -40,7 +40,9 @@ void BeginLine(std::string& out, std::uint64_t number, std::string_view time, co
 void AddMembers(std::string& out, const LedgerEntry& entry);  // all but the event
 void AddText(std::string& out, std::string_view name, std::string_view text, std::size_t max_bytes);  // not where empty
 void AddNumber(std::string& out, std::string_view name, std::uint64_t number);
-void EndLine(std::string& out);
+void EndLine(std::string& out, int replica = 0);
+// Whose record a whole line is: its last member says so, unless it is replica 0's.
+int ReplicaOfLine(std::string_view line);
 
 // "1234:" and 64 hex digits: how a record is named in the log, in checkpoints, and for --checkpoint.
 std::string ToText(const LedgerHead& head);

@@ -25,18 +25,17 @@ Result<std::string> ReadRange(LedgerFile& file, std::uint64_t begin, std::uint64
   return bytes;
 }
 
-Error Damaged(const LedgerFolder& folder, const std::string& name, const BadRecord& bad) {
-  const std::string line = bad.line == 0 ? "" : fmt::format(":{}", bad.line);
-  const std::string record = bad.record == 0 ? "a record" : fmt::format("record {}", bad.record);
-  return Error::Invalid(
-      fmt::format("{}/{}{}: {} {}. Nothing was changed. Put the file back as it was; or keep the whole folder "
-                  "elsewhere, and begin a new ledger",
-                  folder.path(), name, line, record, bad.what));
+// After a lost file, the segment before is known to be damaged, and the chain was continued from memory.
+Result<bool> BeginsWithLost(LedgerFile& file, std::uint64_t size) {
+  const auto begin = ReadRange(file, 0, std::min<std::uint64_t>(size, kMaxLedgerLine));
+  if (!begin) return Fail(begin.error());
+  const auto start = ReadLineStart(*begin);
+  return start && start->event == kLostEvent;
 }
 
 // The last record of a segment that was ended.
 Result<LedgerHead> LastRecord(LedgerFolder& folder, const std::string& name) {
-  const auto damaged = [&](std::string what) { return Fail(Damaged(folder, name, {0, 0, std::move(what)})); };
+  const auto damaged = [&](std::string what) { return Fail(DamagedLedger(folder, name, {0, 0, std::move(what)})); };
   auto file = folder.Open(name);
   if (!file) return Fail(std::move(file).error());
   const auto size = (*file)->Size();
@@ -61,10 +60,10 @@ Status CheckLink(LedgerFolder& folder, const SegmentFile& before, const SegmentF
     return {};
   }
   if (head->hash == View(check.before)) return {};
-  return Fail(Damaged(folder, last.name,
-                      {1, check.first,
-                       fmt::format("names {} as the SHA-256 of the record before, which has {} at the end of {}",
-                                   View(check.before), head->hash, before.name)}));
+  return Fail(DamagedLedger(folder, last.name,
+                            {1, check.first,
+                             fmt::format("names {} as the SHA-256 of the record before, which has {} at the end of {}",
+                                         View(check.before), head->hash, before.name)}));
 }
 
 // A segment without a whole record: the process ended when it had just been begun.
@@ -72,8 +71,9 @@ Status ContinueBefore(LedgerFolder& folder, const std::vector<SegmentFile>& segm
   if (end.first == 1) return {};
   const SegmentFile& last = segments.back();
   const auto missing = [&] {
-    return Fail(Damaged(folder, last.name,
-                        {1, end.first, fmt::format("is to go on from record {}, which is in no file", end.first - 1)}));
+    return Fail(
+        DamagedLedger(folder, last.name,
+                      {1, end.first, fmt::format("is to go on from record {}, which is in no file", end.first - 1)}));
   };
   if (segments.size() < 2) return missing();
   const auto head = LastRecord(folder, segments[segments.size() - 2].name);
@@ -85,6 +85,28 @@ Status ContinueBefore(LedgerFolder& folder, const std::vector<SegmentFile>& segm
 }
 
 }  // namespace
+
+Error RefusedLedger(const std::string& why) {
+  Error error = Error::Invalid(why + ". Nothing was changed");
+  error.reason = kLedgerRefused;
+  return error;
+}
+
+Error DamagedLedger(const LedgerFolder& folder, const std::string& name, const BadRecord& bad) {
+  const std::string line = bad.line == 0 ? "" : fmt::format(":{}", bad.line);
+  const std::string record = bad.record == 0 ? "a record" : fmt::format("record {}", bad.record);
+  return RefusedLedger(fmt::format("{}/{}{}: {} {}", folder.path(), name, line, record, bad.what));
+}
+
+SegmentCheck CheckSegmentFile(LedgerFile& file, const SegmentWishes& wishes) {
+  std::uint64_t offset = 0;
+  LineReader lines([&](char* to, std::size_t bytes) {
+    auto read = file.Read(offset, to, bytes);
+    if (read) offset += *read;
+    return read;
+  });
+  return CheckSegment(lines, wishes);
+}
 
 Result<LedgerEnd> FindLedgerEnd(LedgerFolder& folder) {
   const auto names = folder.List();
@@ -98,22 +120,16 @@ Result<LedgerEnd> FindLedgerEnd(LedgerFolder& folder) {
   end.segment = *std::move(file);
   end.first = last.first;
 
-  std::uint64_t offset = 0;
-  LineReader lines([&](char* to, std::size_t bytes) {
-    auto read = end.segment->Read(offset, to, bytes);
-    if (read) offset += *read;
-    return read;
-  });
-  const SegmentCheck check = CheckSegment(lines);
+  const SegmentCheck check = CheckSegmentFile(*end.segment);
   if (check.unreadable) return Fail(Error(*check.unreadable));
   const auto size = end.segment->Size();
   if (!size) return Fail(Error(size.error()));
-  if (check.bad && *size - check.bytes > kMaxTorn) return Fail(Damaged(folder, last.name, *check.bad));
+  if (check.bad && *size - check.bytes > kMaxTorn) return Fail(DamagedLedger(folder, last.name, *check.bad));
   auto torn = ReadRange(*end.segment, check.bytes, *size);
   if (!torn) return Fail(std::move(torn).error());
   // A record that was changed may have been found by the one behind it, which is then the first of these bytes.
   if (check.bad && (check.bad->line <= check.lines || !WasNeverSynced(*torn)))
-    return Fail(Damaged(folder, last.name, *check.bad));
+    return Fail(DamagedLedger(folder, last.name, *check.bad));
   end.torn = *std::move(torn);
   end.size = check.bytes;
   end.is_signed = check.not_signed == 0;
@@ -122,9 +138,11 @@ Result<LedgerEnd> FindLedgerEnd(LedgerFolder& folder) {
     return end;
   }
   if (check.first != last.first) {
-    return Fail(Damaged(folder, last.name, {1, check.first, "is not the one that the file is called by"}));
+    return Fail(DamagedLedger(folder, last.name, {1, check.first, "is not the one that the file is called by"}));
   }
-  if (segments.size() > 1) {
+  const auto after_loss = BeginsWithLost(*end.segment, end.size);
+  if (!after_loss) return Fail(after_loss.error());
+  if (segments.size() > 1 && !*after_loss) {
     if (auto linked = CheckLink(folder, segments[segments.size() - 2], last, check); !linked)
       return Fail(std::move(linked).error());
   }

@@ -7,6 +7,7 @@
 
 #include "operator/keys/ledger/ledger_folder.h"
 #include "operator/keys/ledger/ledger_line.h"
+#include "operator/keys/ledger/ledger_segment.h"
 #include "src/base/result.h"
 
 namespace rempart::keys {
@@ -22,7 +23,13 @@ struct LedgerEnd {
 };
 
 // Reads the last segment whole, and of the one before its last record. Changes nothing. Errors: kInvalid where a record
-// is damaged, naming file, line and what to do; those of the folder.
+// is damaged, naming file and line, with the reason kLedgerRefused; those of the folder.
 Result<LedgerEnd> FindLedgerEnd(LedgerFolder& folder);
+
+SegmentCheck CheckSegmentFile(LedgerFile& file, const SegmentWishes& wishes = {});
+
+// Errors with the reason kLedgerRefused.
+Error RefusedLedger(const std::string& why);
+Error DamagedLedger(const LedgerFolder& folder, const std::string& name, const BadRecord& bad);
 
 }  // namespace rempart::keys

@@ -41,6 +41,7 @@ class Checker {
     const auto start = ReadLineStart(*line);
     if (!start) return Refuse(start.error().message);
     if (found_.last == 0) {
+      found_.replica = ReplicaOfLine(*line);
       if (!IsLedgerHash(start->prev)) return Refuse("names no SHA-256 as that of the record before");
       if (start->number == 1 && start->prev != View(NoHash()))
         return Refuse("is the first record, and names one before it");

@@ -44,6 +44,7 @@ struct BadRecord {
 struct SegmentCheck {
   std::uint64_t first = 0, last = 0;  // the records' numbers; 0 where there is none
   std::uint64_t lines = 0;
+  std::optional<int> replica;         // whose the first record is
   std::uint64_t bytes = 0;            // of the records from first to last, which stand at the file's beginning
   LedgerHash before{};                // of the record before the first, as the first has it
   LedgerHash hash{};                  // of the last

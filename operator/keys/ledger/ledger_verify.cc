@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -32,7 +33,9 @@ SegmentCheck CheckCopy(const LedgerCopy& copy, const SegmentWishes& wishes) {
 }
 
 // Each line names the one before by its hash, so that files can be read side by side and joined afterwards.
-std::vector<Segment> CheckAll(const std::vector<LedgerCopy>& copies, const SegmentWishes& wishes) {
+std::vector<Segment> CheckAll(const std::vector<LedgerCopy>& copies, const std::vector<LedgerHead>& kept) {
+  SegmentWishes wishes;
+  for (const LedgerHead& head : kept) wishes.known[head.number] = head.hash;
   std::vector<Segment> segments(copies.size());
   std::atomic<std::size_t> next = 0;
   const auto work = [&] {
@@ -53,11 +56,9 @@ std::string Records(std::uint64_t first, std::uint64_t last) {
 
 class Judge {
  public:
-  Judge(const std::vector<LedgerCopy>& copies, const std::vector<crypto::PublicKey>& keys,
-        const std::vector<LedgerHead>& kept)
+  Judge(std::vector<Segment> segments, const std::vector<crypto::PublicKey>& keys, const std::vector<LedgerHead>& kept)
       : keys_(keys), kept_(kept) {
-    for (const LedgerHead& head : kept) wishes_.known[head.number] = head.hash;
-    for (Segment& segment : CheckAll(copies, wishes_)) Sort(std::move(segment));
+    for (Segment& segment : segments) Sort(std::move(segment));
     std::ranges::stable_sort(segments_, {}, [](const Segment& one) { return one.check.first; });
   }
 
@@ -231,7 +232,6 @@ class Judge {
 
   const std::vector<crypto::PublicKey>& keys_;
   const std::vector<LedgerHead>& kept_;
-  SegmentWishes wishes_;
   std::vector<Segment> segments_;                     // with records, in order
   std::size_t whole_ = static_cast<std::size_t>(-1);  // so many segments until the first problem, the one with it too
   bool wrong_ = false, unknown_ = false;
@@ -242,7 +242,39 @@ class Judge {
 
 LedgerVerdict VerifyLedger(const std::vector<LedgerCopy>& copies, const std::vector<crypto::PublicKey>& keys,
                            const std::vector<LedgerHead>& kept) {
-  return Judge(copies, keys, kept).Run();
+  return Judge(CheckAll(copies, kept), keys, kept).Run();
+}
+
+RegionVerdict VerifyReplicas(const std::vector<LedgerCopy>& copies, const std::vector<crypto::PublicKey>& keys,
+                             const std::vector<LedgerHead>& kept, std::optional<int> only) {
+  std::map<int, std::vector<Segment>> groups;
+  std::vector<Segment> unplaced;
+  for (Segment& segment : CheckAll(copies, kept)) {
+    const std::optional<int> replica = segment.check.replica ? segment.check.replica : segment.copy->replica;
+    if (!replica) {
+      unplaced.push_back(std::move(segment));
+    } else if (!only || replica == only) {
+      groups[*replica].push_back(std::move(segment));
+    }
+  }
+  if (groups.empty()) groups.try_emplace(only.value_or(0));
+  for (Segment& segment : unplaced) groups.begin()->second.push_back(std::move(segment));
+
+  using enum LedgerVerdict::Answer;
+  RegionVerdict region{.answer = kProven};
+  std::set<int> missing;
+  for (auto& [replica, segments] : groups) {
+    LedgerVerdict verdict = Judge(std::move(segments), keys, kept).Run();
+    if (verdict.answer != kProven && region.answer != kNotProven) region.answer = verdict.answer;
+    if (verdict.signed_up_to && !only) {
+      for (const int listed : verdict.signed_up_to->checkpoint.replicas)
+        if (!groups.contains(listed)) missing.insert(listed);
+    }
+    region.ledgers.emplace(replica, std::move(verdict));
+  }
+  region.missing.assign(missing.begin(), missing.end());
+  if (!missing.empty()) region.answer = kNotProven;
+  return region;
 }
 
 }  // namespace rempart::keys

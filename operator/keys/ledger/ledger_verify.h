@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,6 +21,7 @@ namespace rempart::keys {
 struct LedgerCopy {
   std::string name;
   std::function<Result<ReadSome>()> open;
+  std::optional<int> replica;  // by its folder's name; counts only if no record of the file can be read
 };
 
 struct LedgerVerdict {
@@ -42,5 +44,16 @@ struct LedgerVerdict {
 // `kept`: what records are known to be from elsewhere, such as the process's log.
 LedgerVerdict VerifyLedger(const std::vector<LedgerCopy>& copies, const std::vector<crypto::PublicKey>& keys,
                            const std::vector<LedgerHead>& kept);
+
+struct RegionVerdict {
+  LedgerVerdict::Answer answer = LedgerVerdict::Answer::kUnknown;  // the worst of all
+  std::map<int, LedgerVerdict> ledgers;                            // by replica; never empty
+  std::vector<int> missing;                                        // listed in a last checkpoint, and not given
+};
+
+// The same for the files of several replicas, each of which has its own ledger. With `only`, the other replicas are
+// left out. `kept` must hold for each ledger that is verified.
+RegionVerdict VerifyReplicas(const std::vector<LedgerCopy>& copies, const std::vector<crypto::PublicKey>& keys,
+                             const std::vector<LedgerHead>& kept, std::optional<int> only);
 
 }  // namespace rempart::keys

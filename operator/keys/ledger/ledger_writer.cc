@@ -11,11 +11,15 @@ namespace rempart::keys {
 namespace {
 
 constexpr std::size_t kMaxCutText = 4 * 1024;  // bytes of what is cut off that its record keeps
+constexpr std::size_t kMaxLostText = 256;
 
 }  // namespace
 
 Status LedgerWriter::Write(std::span<const LedgerEntry* const> entries, OwnRecord* own, WallTime now) {
   if (entries.empty() && own == nullptr && end_.torn.empty()) return {};
+  if (auto there = CheckLiveFile(); !there) return there;
+  if (own != nullptr && own->event.empty()) own = nullptr;
+  if (entries.empty() && own == nullptr && end_.torn.empty() && lost_.empty()) return {};
   if (ends_ || end_.segment == nullptr) {
     if (auto begun = BeginSegment(); !begun) return begun;
   }
@@ -23,6 +27,7 @@ Status LedgerWriter::Write(std::span<const LedgerEntry* const> entries, OwnRecor
   lines_.clear();
   number_ = end_.number;
   hash_ = end_.hash;
+  if (!lost_.empty()) AddLost(time);
   if (!end_.torn.empty()) AddCut(time);
   for (const LedgerEntry* entry : entries) {
     const std::size_t begin = lines_.size();
@@ -43,17 +48,44 @@ Status LedgerWriter::Write(std::span<const LedgerEntry* const> entries, OwnRecor
   end_.hash = hash_;
   end_.size += lines_.size();
   end_.torn.clear();
+  if (!lost_.empty()) ++losses_;
+  lost_.clear();
+  return {};
+}
+
+// Writes to an open file succeed even when nobody can find it any more.
+Status LedgerWriter::CheckLiveFile() {
+  if (end_.segment == nullptr) return {};
+  const auto size = end_.segment->SizeByPath();
+  if (!size && size.error().kind != ErrorKind::kNotFound) return Fail(size.error());
+  if (size && (*size == end_.size || (is_behind_ && *size > end_.size))) return {};
+  const std::string name = SegmentName(end_.first);
+  const std::string why =
+      size ? fmt::format("it has {} bytes instead of {}", *size, end_.size) : "it was removed, moved or replaced";
+  if (auto created = CreateSegment(); !created) {
+    return Fail(Error::Transient(fmt::format("the ledger's live file {} cannot be continued, since {}: {}", name, why,
+                                             created.error().message)));
+  }
+  is_behind_ = false;
+  log::Error("the ledger's live file was changed by another program; a new segment continues the chain",
+             {{"folder", folder_.path()}, {"file", name}, {"reason", why}, {"last", end_.number}});
+  if (!lost_.empty()) return {};  // the file that had records is the one to name
+  AddText(lost_, "file", name, kMaxLostText);
+  AddText(lost_, "reason", why, kMaxLostText);
   return {};
 }
 
 Status LedgerWriter::BeginSegment() {
+  Status created = CreateSegment();
+  if (created || end_.segment == nullptr) return created;
+  // Better a long segment than no record.
+  log::Warn("the ledger's segment goes on, since no new one can be made", {{"error", created.error()}});
+  return {};
+}
+
+Status LedgerWriter::CreateSegment() {
   auto file = folder_.Create(SegmentName(end_.number + 1));
-  if (!file) {
-    // Better a long segment than no record.
-    if (end_.segment == nullptr) return Fail(std::move(file).error());
-    log::Warn("the ledger's segment goes on, since no new one can be made", {{"error", file.error()}});
-    return {};
-  }
+  if (!file) return Fail(std::move(file).error());
   end_.segment = *std::move(file);
   end_.first = end_.number + 1;
   end_.size = 0;
@@ -62,11 +94,18 @@ Status LedgerWriter::BeginSegment() {
   return {};
 }
 
+void LedgerWriter::AddLost(std::string_view time) {
+  BeginLine(lines_, ++number_, time, hash_, kLostEvent);
+  lines_ += lost_;
+  Close(0);
+}
+
 void LedgerWriter::AddCut(std::string_view time) {
+  const std::size_t begin = lines_.size();
   BeginLine(lines_, ++number_, time, hash_, kCutEvent);
   AddNumber(lines_, "bytes", end_.torn.size());
   AddText(lines_, "text", end_.torn, kMaxCutText);
-  Close(0);
+  Close(begin);
 }
 
 void LedgerWriter::AddOwn(OwnRecord& own, std::string_view time) {
@@ -76,10 +115,11 @@ void LedgerWriter::AddOwn(OwnRecord& own, std::string_view time) {
   lines_ += own.members;
   Close(begin);
   own.written = true;
+  own.head = {number_, std::string(View(hash_))};
 }
 
 void LedgerWriter::Close(std::size_t begin) {
-  EndLine(lines_);
+  EndLine(lines_, replica_);
   hash_ = hasher_.Hex(std::string_view(lines_).substr(begin));
 }
 

@@ -20,19 +20,21 @@ namespace rempart::keys {
 
 // What the ledger writes of its own accord.
 struct OwnRecord {
-  std::string_view event;
+  std::string_view event;   // empty: no record, the write only checks that the live file is still there
   std::string members;      // as they stand behind the event
   std::uint64_t about = 0;  // of a checkpoint: the record that it is about
   bool written = false;     // it was: left out is a checkpoint of a segment that has ended, or of too long ago
+  LedgerHead head;          // its own number and hash, if it was written
 };
 
 class LedgerWriter {
  public:
   // `folder` is locked already. What stands torn at the end is cut off by the next write, which records it.
-  LedgerWriter(LedgerFolder& folder, LedgerEnd end)
-      : folder_(folder), end_(std::move(end)), is_behind_(!end_.torn.empty()) {}
+  LedgerWriter(LedgerFolder& folder, LedgerEnd end, int replica)
+      : folder_(folder), replica_(replica), end_(std::move(end)), is_behind_(!end_.torn.empty()) {}
 
   // All of them on the disk, `own` as the last; or an error, and none of them is in the ledger. `own` may be null.
+  // If the live file was removed, moved, replaced or resized, a new segment begins with a `lost` record.
   Status Write(std::span<const LedgerEntry* const> entries, OwnRecord* own, WallTime now);
   // The next write begins a new segment.
   void EndSegment() { ends_ = end_.number >= end_.first; }
@@ -40,9 +42,15 @@ class LedgerWriter {
   std::uint64_t number() const { return end_.number; }
   const LedgerHash& hash() const { return end_.hash; }
   std::uint64_t segment_size() const { return end_.size; }
+  std::uint64_t losses() const { return losses_; }  // `lost` records written
+  // No failed write may have left anything after the last record.
+  bool is_clean() const { return !is_behind_; }
 
  private:
+  Status CheckLiveFile();
   Status BeginSegment();
+  Status CreateSegment();
+  void AddLost(std::string_view time);
   void AddCut(std::string_view time);
   void AddOwn(OwnRecord& own, std::string_view time);
   void Close(std::size_t begin);  // the line that begins there: its hash is that of the last record now
@@ -50,10 +58,13 @@ class LedgerWriter {
   std::uint64_t Stub() const { return end_.torn.empty() ? 0 : 1; }
 
   LedgerFolder& folder_;
+  const int replica_;
   LedgerEnd end_;              // what is on the disk, for certain
   bool ends_ = false;          // the segment
   bool folder_stale_ = false;  // a new file's name may not be on the disk
   bool is_behind_;             // something may stand behind the end: a torn record, or a write that failed
+  std::string lost_;           // members of a `lost` record that is not written yet
+  std::uint64_t losses_ = 0;
 
   // Of the write that is made.
   std::string lines_;

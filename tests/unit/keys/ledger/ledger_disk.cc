@@ -9,6 +9,10 @@ class MemoryDisk::File final : public LedgerFile {
   File(MemoryDisk& disk, std::shared_ptr<Data> data) : disk_(disk), data_(std::move(data)), life_(disk.life_) {}
 
   Result<std::uint64_t> Size() override { return data_->now.size(); }
+  Result<std::uint64_t> SizeByPath() override {
+    const bool there = std::ranges::any_of(disk_.files_, [&](const auto& file) { return file.second == data_; });
+    return there ? Size() : Fail(Error::NotFound("No such file or directory"));
+  }
   Result<std::size_t> Read(std::uint64_t offset, char* to, std::size_t bytes) override {
     if (offset >= data_->now.size()) return 0;
     return data_->now.copy(to, bytes, offset);

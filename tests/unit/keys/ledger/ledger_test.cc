@@ -75,7 +75,7 @@ TEST_F(LedgerTest, WhatIsAppendedIsThereAndProven) {
 
 TEST_F(LedgerTest, ItsOwnEventsAreNobodyElses) {
   auto ledger = Open();
-  for (const char* event : {"", "checkpoint", "cut"}) {
+  for (const char* event : {"", "checkpoint", "cut", "lost"}) {
     const Status refused = ledger->Append({.event = event});
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().kind, ErrorKind::kInvalid);
@@ -179,6 +179,58 @@ TEST_F(LedgerTest, AFullDiskIsAnErrorUntilThereIsRoom) {
   ledger.reset();
   EXPECT_THAT(RequestsIn(disk.All()), ElementsAre("a", "d"));
   EXPECT_EQ(Verify(disk).answer, LedgerVerdict::Answer::kProven);
+}
+
+TEST_F(LedgerTest, AStalledDiskFailsAppendsAtOnce) {
+  std::binary_semaphore entered(0), released(0);
+  auto ledger = Open({.sign = {}});
+  disk.on_sync = [&] {
+    entered.release();
+    released.acquire();
+  };
+  std::jthread stuck([&] { EXPECT_TRUE(ledger->Append(Use("a"))); });
+  entered.acquire();
+  clock.Advance(kLedgerStall);
+  EXPECT_TRUE(ledger->CheckStalled());
+  clock.Advance(1ms);
+  EXPECT_FALSE(ledger->CheckStalled());
+  EXPECT_EQ(ledger->Append(Use("b")).error().kind, ErrorKind::kTransient);
+  released.release();
+  stuck.join();
+  disk.on_sync = nullptr;
+  EXPECT_TRUE(ledger->CheckStalled());
+  EXPECT_TRUE(ledger->Append(Use("c")));
+  EXPECT_THAT(RequestsIn(disk.All()), ElementsAre("a", "c"));
+}
+
+TEST_F(LedgerTest, RecordsNameTheirReplicaAndCheckpointsListAll) {
+  LedgerOptions options = Signing();
+  options.replica = 2;
+  options.replicas = {0, 2};
+  auto ledger = Open(options);
+  ledger->SetReplicas({0, 2});
+  ASSERT_TRUE(ledger->Append(Use(R"(,"replica":7})")));
+  disk.room = 0;
+  ledger->SetReplicas({0, 1, 2});
+  disk.room = MemoryDisk::kNever;
+  ledger->SetReplicas({0, 1, 2});  // recorded now
+  ledger->SetReplicas({0, 1, 2});
+  ledger.reset();
+  EXPECT_THAT(Events(), ElementsAre("use", "replicas", "checkpoint"));
+  EXPECT_THAT(disk.All(), HasSubstr(R"("event":"replicas","replicas":[0,1,2],"replica":2})"));
+  const RegionVerdict region = VerifyReplicas({CopyOf("all", disk.All())}, {SigningKey().public_key()}, {}, {});
+  EXPECT_EQ(region.ledgers.at(2).answer, LedgerVerdict::Answer::kProven);
+  EXPECT_EQ(region.answer, LedgerVerdict::Answer::kNotProven);
+  EXPECT_THAT(region.missing, ElementsAre(0, 1));
+}
+
+TEST_F(LedgerTest, ASingleReplicaWritesNothingAboutReplicas) {
+  auto ledger = Open();
+  ledger->SetReplicas({0});
+  ASSERT_TRUE(ledger->Append(Use("a")));
+  ledger.reset();
+  EXPECT_EQ(disk.All().find("replica"), std::string::npos);
+  EXPECT_THAT(Verify(disk).signed_up_to->checkpoint.replicas, SizeIs(0));
 }
 
 TEST_F(LedgerTest, WhatIsTornIsCutOffAndThatIsRecorded) {

@@ -35,5 +35,5 @@ LABEL org.opencontainers.image.title="rempart-operator" \
       org.opencontainers.image.base.name="docker.io/library/debian:bookworm-slim"
 COPY --from=build /image/ /
 USER 65532:65532
-EXPOSE 8080 8081
+EXPOSE 8080 8081 8200
 ENTRYPOINT ["/usr/bin/rempart-operator"]

@@ -26,6 +26,12 @@ say 'directories.tokendir = /tmp/tokens' >"$root/etc/softhsm/softhsm2.conf"
 say 12345678 >"$root/tmp/pin"
 in_image rempart-keys prepare-token --hsm-pin-file /tmp/pin
 
+# Like a vendor's module from RHEL 8, this one names the parts of glibc. It passes all calls on to SoftHSM.
+cc -shared -x c /dev/null -x none -o "$root/usr/lib/vendor.so" -Wl,--no-as-needed,-rpath,/usr/lib/softhsm /usr/lib/softhsm/libsofthsm2.so \
+  -l:lib{anl.so.1,crypt.so.1,dl.so.2,m.so.6,nsl.so.1,pthread.so.0,resolv.so.2,rt.so.1,util.so.1,stdc++.so.6,gcc_s.so.1}
+in_image rempart-keys prepare-token --hsm-pin-file /tmp/pin --hsm-module /usr/lib/vendor.so ||
+  die 'a PKCS#11 module that was built with an older glibc does not load in the image'
+
 cp /usr/share/ca-certificates/mozilla/ISRG_Root_X1.crt "$root/tmp/root.pem"
 in_image openssl verify /tmp/root.pem || die "OpenSSL in the image does not trust Let's Encrypt's root"
 [[ $(grep -c 'BEGIN CERTIFICATE' "$root/etc/ssl/certs/ca-certificates.crt") == "${#public[@]}" ]] ||
@@ -39,4 +45,4 @@ done
 SOURCE_DATE_EPOCH=0 /usr/bin/python3 -B "$ROOT/hack/package.d/image.py" --root "$root" --dockerfile "$ROOT/Dockerfile" \
   --version 0 --commit 0 --name test:0 --out "$state/image"
 jq -e 'any(.packages[]; .name == "ca-certificates")' "$state/image.spdx.json" || die 'the SBOM does not list ca-certificates'
-say "image: both programs run in it, and it trusts the ${#public[@]} public CAs and no other"
+say "image: both programs run in it, a vendor's module loads, and it trusts the ${#public[@]} public CAs and no other"

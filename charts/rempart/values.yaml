@@ -59,28 +59,70 @@ keys:
   enabled: false
   # The SovereignRegion; the service runs on its nodes.
   region: ""
+  # More than 1 needs a network HSM (hsm.module).
+  replicas: 1
+  # Parallel or OrderedReady; Kubernetes cannot change it later. Default: Parallel, but an existing StatefulSet keeps its own.
+  # With Argo CD and `helm template`, set Parallel before the first install.
+  podManagementPolicy: ""
+  # The cluster's DNS domain, for the service's full name in its certificate.
+  clusterDomain: cluster.local
   hsm:
     # The vendor's PKCS#11 module, in an image of yours that has it. Default: SoftHSM, which keeps keys in files.
     module: ""
     token: rempart
-    # A Secret whose member "pin" has the token's PIN. Default: made once. To be given where helm cannot look into the
-    # cluster, as with Argo CD and `helm template`.
+    # A Secret whose key "pin" has the token's PIN. Default for SoftHSM: generated once. Required with a vendor's module,
+    # and where helm cannot read the cluster, as with Argo CD and `helm template`.
     pinSecretName: ""
     # What the module reads: [{name: …, value: …}]
     env: []
   tls:
-    # A Secret with tls.crt, tls.key and ca.crt. Default: made once. To be given in the same cases.
+    # A Secret with tls.crt, tls.key and ca.crt. Default: generated once. Where helm cannot read the cluster, set this or issuerRef.
     secretName: ""
+    # Has cert-manager issue the certificate: {name: my-ca, kind: ClusterIssuer}
+    issuerRef: {}
+  # The ledger is the audit log of key uses (docs/ledger.md).
+  ledger:
+    # Whether closed segments are compressed: auto, on or off. auto leaves a ledger from an older version uncompressed.
+    compress: auto
+    # NUMBER:HASH values from the service's error message, to start a new ledger when the old one is refused.
+    startNewAfter: []
+    # An S3-compatible bucket for closed segments (docs/ledger-archive.md).
+    archive:
+      # https://HOST/BUCKET/PREFIX
+      url: ""
+      region: ""
+      # A Secret with access-key-id and secret-access-key.
+      credentialsSecretName: ""
+      # A Secret with ca.crt, if no public CA signed the server's certificate.
+      caSecretName: ""
+      allowPlainHTTP: false
+      # How long an archived segment also stays on the volume.
+      keep: 24h
   # The ledger, and SoftHSM's keys. How to enlarge it later: docs/chart.md.
   storage:
     className: ""
     size: 10Gi
+  # Of each container in the pod that has none of its own.
   resources:
     requests:
       cpu: 100m
       memory: 64Mi
     limits:
       memory: 512Mi
+  # For the HSM's module, its configuration and its client daemon. The mounts are those of the service's own container.
+  extraVolumes: []
+  extraVolumeMounts: []
+  extraInitContainers: []
+  extraContainers: []
+  priorityClassName: ""
+  tolerations: []
+  affinity: {}
+  podAnnotations: {}
+  # Allows the service's own ports in; and DNS, the API server (networkPolicy.apiServer) and `egress` out.
+  networkPolicy:
+    enabled: false
+    # The HSM and the bucket: [{to: [{ipBlock: {cidr: 192.0.2.7/32}}], ports: [{port: 1792}]}]
+    egress: []
 
 # Holds the operator to what it has to reach: DNS, the API server, and the services that airlocks name.
 networkPolicy:

@@ -49,7 +49,7 @@ upgrade
 echo 'ok    an upgrade keeps what was made, and restarts nothing'
 
 refused=$(helm template rempart charts/rempart --namespace rempart-system --set keys.enabled=true,keys.region=france \
-  --show-only templates/keys.yaml | kubectl apply --server-side --force-conflicts --dry-run=server -f - 2>&1 >/dev/null) || true
+  --show-only templates/keys-secrets.yaml | kubectl apply --server-side --force-conflicts --dry-run=server -f - 2>&1 >/dev/null) || true
 [[ $(grep -c 'Secret "rempart-keys-.*field is immutable' <<<"$refused") == 2 ]] || fail "a PIN made anew is refused: $refused"
 [[ $(made) == "$secrets" ]] || fail 'what is refused changes nothing'
 echo 'ok    what renders without looking into the cluster replaces no PIN and no certificate'

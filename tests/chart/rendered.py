@@ -21,7 +21,8 @@ Objects = dict[tuple[str, str], Object]  # by kind and name
 
 KEYS: Object = {"keys": {"enabled": True, "region": "france"}}
 OWN_SECRETS: Object = {"keys": {"enabled": True, "region": "france", "hsm": {"pinSecretName": "our-pin"}, "tls": {"secretName": "our-tls"}}}
-OTHER_HSM: Object = {"keys": {"enabled": True, "region": "france", "hsm": {"module": "/usr/lib/libnethsm.so"}}}
+OTHER_HSM: Object = {"keys": {"enabled": True, "region": "france", "hsm": {"module": "/usr/lib/libnethsm.so", "pinSecretName": "our-pin"}}}
+ARCHIVE: Object = {"url": "https://s3.example/bucket", "credentialsSecretName": "s3", "caSecretName": "s3-ca"}
 MONITORED: Object = KEYS | {"metrics": {"port": 9090, "serviceMonitor": {"enabled": True}}, "health": {"port": 9091}}
 LOGIN: Object = {"operator": {"registryLoginSecretName": "logins"}}
 TOKENS: Object = {"operator": {"serviceTokensSecretName": "tokens"}}
@@ -43,6 +44,18 @@ def without_data(objects: Objects) -> Objects:
 def pod_of(objects: Objects, kind: str, name: str) -> Object:
     spec: Object = objects[kind, name]["spec"]["template"]["spec"]
     return spec
+
+
+def with_keys(base: Object, **more: object) -> Object:
+    return base | {"keys": base["keys"] | more}
+
+
+def refusal(chart: Path, values: Object) -> str:
+    try:
+        render(chart, values)
+    except AssertionError as refused:
+        return str(refused)
+    raise AssertionError(f"accepted: {values}")
 
 
 def as_before(chart: Path, folder: Path) -> Path:
@@ -68,7 +81,8 @@ def an_upgrade_that_reuses_older_values_is_as_an_install(chart: Path) -> None:
     with tempfile.TemporaryDirectory() as folder:
         older = as_before(chart, Path(folder))
         assert "keys" not in yaml.safe_load((older / "values.yaml").read_text(encoding="utf-8"))
-        for values in ({}, KEYS, OWN_SECRETS, OTHER_HSM, MONITORED, LOGIN, TOKENS):
+        production = with_keys(OTHER_HSM, replicas=2, ledger={"archive": ARCHIVE}, tls={"issuerRef": {"name": "ca"}})
+        for values in ({}, KEYS, OWN_SECRETS, OTHER_HSM, MONITORED, LOGIN, TOKENS, production):
             assert without_data(render(older, values)) == without_data(render(chart, values)), values
 
 
@@ -92,9 +106,10 @@ def openssl_trusts_the_certificate_that_is_made(chart: Path) -> None:
     with tempfile.TemporaryDirectory() as folder:
         for name in ("ca.crt", "tls.crt"):
             (Path(folder) / name).write_bytes(base64.b64decode(data[name]))
-        command = ["openssl", "verify", "-verify_hostname", "rempart-keys.rempart-system.svc", "-CAfile", f"{folder}/ca.crt", f"{folder}/tls.crt"]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=60)
-        assert done.returncode == 0, done.stderr
+        for host in ("rempart-keys.rempart-system.svc", "rempart-keys.rempart-system.svc.cluster.local", "localhost"):
+            command = ["openssl", "verify", "-verify_hostname", host, "-CAfile", f"{folder}/ca.crt", f"{folder}/tls.crt"]
+            done = subprocess.run(command, capture_output=True, text=True, timeout=60)
+            assert done.returncode == 0, done.stderr
 
 
 def with_secrets_of_ones_own_nothing_is_made(chart: Path) -> None:
@@ -108,6 +123,54 @@ def with_secrets_of_ones_own_nothing_is_made(chart: Path) -> None:
 
 def clients_reach_the_key_service_before_it_is_ready(chart: Path) -> None:
     assert render(chart, KEYS)["Service", "rempart-keys"]["spec"]["publishNotReadyAddresses"] is True
+
+
+def several_replicas_need_a_network_hsm(chart: Path) -> None:
+    assert "keys.replicas: the embedded SoftHSM" in refusal(chart, with_keys(KEYS, replicas=2))
+    objects = render(chart, with_keys(OTHER_HSM, replicas=2))
+    assert "publishNotReadyAddresses" not in objects["Service", "rempart-keys"]["spec"]
+    assert "--shutdown-delay=5s" in pod_of(objects, "StatefulSet", "rempart-keys")["containers"][0]["args"]
+    assert objects["Role", "rempart-keys-proxy"]["rules"][0]["resourceNames"] == ["https:rempart-keys-0:8200", "https:rempart-keys-1:8200"]
+    assert ("PodDisruptionBudget", "rempart-keys") not in render(chart, OTHER_HSM), "a single replica needs none"
+
+
+def no_pin_is_generated_for_a_vendors_hsm(chart: Path) -> None:
+    assert "keys.hsm.pinSecretName: required" in refusal(chart, with_keys(KEYS, hsm={"module": "/usr/lib/libnethsm.so"}))
+
+
+def without_a_cluster_the_immutable_policy_is_left_out(chart: Path) -> None:
+    assert "podManagementPolicy" not in render(chart, KEYS)["StatefulSet", "rempart-keys"]["spec"]
+
+
+def both_pods_mount_what_cert_manager_issues(chart: Path) -> None:
+    for tls, secret in (({}, "rempart-keys-certificate"), ({"secretName": "our-tls"}, "our-tls")):
+        objects = render(chart, with_keys(KEYS, clusterDomain="k8s.example", tls=tls | {"issuerRef": {"name": "ca"}}))
+        certificate = objects["Certificate", "rempart-keys"]["spec"]
+        assert certificate["secretName"] == secret
+        assert {"rempart-keys.rempart-system.svc", "rempart-keys.rempart-system.svc.k8s.example"} <= set(certificate["dnsNames"])
+        assert ("Secret", "rempart-keys-tls") not in objects
+        for part in (("Deployment", "rempart"), ("StatefulSet", "rempart-keys")):
+            assert secret in [volume.get("secret", {}).get("secretName") for volume in pod_of(objects, *part)["volumes"]], part
+
+
+def the_archives_secrets_are_where_its_flags_point(chart: Path) -> None:
+    pod = pod_of(render(chart, with_keys(KEYS, ledger={"compress": True, "archive": ARCHIVE})), "StatefulSet", "rempart-keys")
+    flags = dict(one.split("=", 1) for one in pod["containers"][0]["args"])
+    secrets = {volume["name"]: volume.get("secret", {}).get("secretName") for volume in pod["volumes"]}
+    mounted = {mount["mountPath"]: secrets.get(mount["name"]) for mount in pod["containers"][0]["volumeMounts"]}
+    assert mounted[flags["--archive-credentials-dir"]] == "s3"
+    assert mounted[flags["--archive-ca-file"].removesuffix("/ca.crt")] == "s3-ca"
+    assert flags["--ledger-compress"] == "on"
+
+
+def a_sidecar_keeps_its_own_settings(chart: Path) -> None:
+    own = {"name": "own", "image": "hsm", "resources": {"limits": {"memory": "1Gi"}}, "securityContext": {"readOnlyRootFilesystem": False}}
+    privileged = {"name": "usb", "image": "hsm", "securityContext": {"privileged": True}}
+    pod = pod_of(render(chart, with_keys(KEYS, extraContainers=[own, privileged])), "StatefulSet", "rempart-keys")
+    service, first, second = pod["containers"]
+    assert first["resources"] == own["resources"]
+    assert first["securityContext"] == service["securityContext"] | {"readOnlyRootFilesystem": False}
+    assert second == privileged | {"resources": service["resources"]}
 
 
 def each_part_has_its_metrics_and_monitor(chart: Path) -> None:
@@ -165,6 +228,12 @@ TESTS = [
     openssl_trusts_the_certificate_that_is_made,
     with_secrets_of_ones_own_nothing_is_made,
     clients_reach_the_key_service_before_it_is_ready,
+    several_replicas_need_a_network_hsm,
+    no_pin_is_generated_for_a_vendors_hsm,
+    without_a_cluster_the_immutable_policy_is_left_out,
+    both_pods_mount_what_cert_manager_issues,
+    the_archives_secrets_are_where_its_flags_point,
+    a_sidecar_keeps_its_own_settings,
     each_part_has_its_metrics_and_monitor,
     no_port_is_that_of_the_keys_clients,
     the_login_for_registries_is_where_the_operator_looks,

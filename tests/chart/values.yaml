@@ -124,8 +124,105 @@ keys.region:
   with: {keys: {enabled: true}}
   good: [france, fr.par]
   bad: [France, -fr, 7]
+keys.replicas:
+  with: {keys: {enabled: true, region: france, hsm: {module: /usr/lib/libnethsm.so, pinSecretName: pin}, tls: {secretName: tls}}}
+  good: [2]
+  bad: [0, 11, "2"]
+keys.podManagementPolicy:
+  # Nothing is generated with these, so two renderings differ only by the value.
+  with: &keys {keys: &enabled {enabled: true, region: france, hsm: {pinSecretName: pin}, tls: {secretName: tls}}}
+  good: [Parallel, OrderedReady]
+  bad: [parallel]
+keys.clusterDomain:
+  with: &issued {keys: {<<: *enabled, tls: {issuerRef: {name: ca}}}}
+  good: [k8s.example]
+  bad: [.cluster.local, ""]
+keys.tls.issuerRef.name:
+  with: *keys
+  good: [my-ca]
+  bad: [""]
+keys.tls.issuerRef.kind:
+  with: *issued
+  good: [ClusterIssuer]
+  bad: [cluster-issuer]
+keys.tls.issuerRef.group:
+  with: *issued
+  good: [awspca.cert-manager.io]
+  bad: [cert-manager.io/v1]
+keys.ledger.compress:
+  with: *keys
+  good: ["on", "off", true, false]
+  bad: [zstd]
+keys.ledger.startNewAfter:
+  with: *keys
+  good: [["17:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"]]
+  bad: [["17"], true]
+keys.ledger.archive.url:
+  with: {keys: {<<: *enabled, ledger: {archive: {credentialsSecretName: s3}}}}
+  good: ["https://s3.example:9000/bucket/prefix"]
+  bad: ["s3://bucket", "https://s3.example", "https://user:secret@s3.example/bucket", "http://s3.example/bucket"]
+keys.ledger.archive.region:
+  with: &archived {keys: {<<: *enabled, ledger: {archive: {url: "https://s3.example/bucket", credentialsSecretName: s3}}}}
+  good: [fr-par]
+  bad: ["fr par"]
+keys.ledger.archive.credentialsSecretName:
+  with: *archived
+  good: [bucket-login]
+  bad: ["", S3]
+keys.ledger.archive.caSecretName:
+  with: *archived
+  good: [bucket-ca]
+  bad: [CA]
+keys.ledger.archive.allowPlainHTTP:
+  with: *archived
+  good: [true]
+  bad: ["true"]
+keys.ledger.archive.keep:
+  with: *archived
+  good: [168h, 1h30m]
+  bad: [7d, 24]
+keys.extraVolumes:
+  with: *keys
+  good: [[{name: hsm, emptyDir: {}}]]
+  bad: [[{name: hsm}], [{name: state, emptyDir: {}}]]
+keys.extraVolumeMounts:
+  with: {keys: {<<: *enabled, extraVolumes: [{name: hsm, emptyDir: {}}]}}
+  good: [[{name: hsm, mountPath: /opt/hsm}]]
+  bad: [[{name: hsm}], [{name: other, mountPath: /opt/hsm}]]
+keys.extraInitContainers:
+  with: *keys
+  good: [[{name: copy, image: hsm}]]
+  bad: [[{name: copy}], [{name: token, image: hsm}]]
+keys.extraContainers:
+  with: *keys
+  good: [[{name: daemon, image: hsm}]]
+  bad: [[{name: keys, image: hsm}]]
+keys.priorityClassName:
+  with: *keys
+  good: [system-cluster-critical]
+  bad: [System]
+keys.tolerations:
+  with: *keys
+  good: [[{key: hsm, operator: Exists}]]
+  bad: [[{kee: a}]]
+keys.affinity:
+  with: *keys
+  good: [{nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: []}}]
+  bad: [{node: {}}]
+keys.podAnnotations:
+  with: *keys
+  good: [{sidecar.istio.io/inject: "false"}]
+  bad: [{a: true}]
+keys.networkPolicy.enabled:
+  with: {keys: *enabled, networkPolicy: {apiServer: {cidrs: [10.0.0.1/32]}}}
+  good: [true]
+  bad: ["true"]
+keys.networkPolicy.egress:
+  with: {keys: {<<: *enabled, networkPolicy: {enabled: true}}, networkPolicy: {apiServer: {cidrs: [10.0.0.1/32]}}}
+  good: [[{to: [{ipBlock: {cidr: 192.0.2.7/32}}], ports: [{port: 1792}]}]]
+  bad: [[{ports: [{port: 1792}]}]]
 keys.hsm.module:
-  with: {keys: {enabled: true, region: france}}
+  with: *keys
   good: [/usr/lib/libnethsm.so]
   bad: [libnethsm.so, 7]
 keys.hsm.token:

@@ -114,7 +114,7 @@ spec:
       # The authority's certificate alone.
       - name: keys-ca
         secret:
-          secretName: {{ $keys.tls.secretName | default (printf "%s-tls" (include "rempart.keys" .)) }}
+          secretName: {{ include "rempart.keysTlsSecret" . }}
           items: [{key: ca.crt, path: ca.crt}]
       {{- end }}
       {{- if $login }}

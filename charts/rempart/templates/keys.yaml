@@ -3,60 +3,9 @@
 {{- $name := include "rempart.keys" $ }}
 {{- $ns := $.Release.Namespace }}
 {{- $embedded := not .hsm.module }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  namespace: {{ $ns }}
-  labels:
-    {{- include "rempart.keysLabels" $ | nindent 4 }}
-automountServiceAccountToken: false
----
-# What decides who may use a key: the pod, its owners, its node, and the key. Secrets are not among it.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: {{ $name }}
-  labels:
-    {{- include "rempart.keysLabels" $ | nindent 4 }}
-rules:
-- apiGroups: [""]
-  resources: [pods, nodes, namespaces]
-  verbs: [list, watch]
-- apiGroups: [apps]
-  resources: [replicasets, deployments, statefulsets, daemonsets]
-  verbs: [list, watch]
-- apiGroups: [batch]
-  resources: [jobs, cronjobs]
-  verbs: [list, watch]
-- apiGroups: [rempart.dev]
-  resources: [tenantkeys, tenantworkloads, sovereignregions]
-  verbs: [list, watch]
-- apiGroups: [rempart.dev]
-  resources: [tenantkeys/status]
-  verbs: [patch]
-- apiGroups: [authentication.k8s.io]
-  resources: [tokenreviews]
-  verbs: [create]
-- apiGroups: [events.k8s.io]
-  resources: [events]
-  verbs: [create, patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: {{ $name }}
-  labels:
-    {{- include "rempart.keysLabels" $ | nindent 4 }}
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: {{ $name }}
-subjects:
-- kind: ServiceAccount
-  name: {{ $name }}
-  namespace: {{ $ns }}
----
+{{- $several := gt (int .replicas) 1 }}
+{{- $archive := .ledger.archive }}
+{{- $resources := .resources }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -67,54 +16,12 @@ metadata:
 spec:
   selector:
     {{- include "rempart.keysSelector" $ | nindent 4 }}
-  # While it is not ready it answers 503 with the reason, which says more than a refused connection.
+  {{- if not $several }}
+  # A single replica that is not ready answers 503 with the reason, which says more than a refused connection.
   publishNotReadyAddresses: true
+  {{- end }}
   ports:
   - {name: https, port: 8200, targetPort: https, protocol: TCP}
-{{- if not .tls.secretName }}
-{{- /* Made once: a later release finds it in the cluster. Where nobody can look, as in helm template, it is new each time:
-       the API server then refuses to put that in the place of the one that is in use. */}}
-{{- $old := lookup "v1" "Secret" $ns (printf "%s-tls" $name) }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}-tls
-  namespace: {{ $ns }}
-  labels:
-    {{- include "rempart.keysLabels" $ | nindent 4 }}
-  annotations: {helm.sh/resource-policy: keep}
-type: kubernetes.io/tls
-immutable: true
-data:
-  {{- if $old }}
-  {{- toYaml $old.data | nindent 2 }}
-  {{- else }}
-  {{- /* Not the service's own name: OpenSSL would take what it signs for self-signed. */ -}}
-  {{- $ca := genCA (printf "%s-authority" $name) 3650 }}
-  {{- $hosts := list $name (printf "%s.%s" $name $ns) (printf "%s.%s.svc" $name $ns) "localhost" }}
-  {{- $cert := genSignedCert $name (list "127.0.0.1") $hosts 3650 $ca }}
-  ca.crt: {{ $ca.Cert | b64enc }}
-  tls.crt: {{ $cert.Cert | b64enc }}
-  tls.key: {{ $cert.Key | b64enc }}
-  {{- end }}
-{{- end }}
-{{- if not .hsm.pinSecretName }}
-{{- $old := lookup "v1" "Secret" $ns (printf "%s-pin" $name) }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $name }}-pin
-  namespace: {{ $ns }}
-  labels:
-    {{- include "rempart.keysLabels" $ | nindent 4 }}
-  # With the volume of SoftHSM, which nothing opens without it.
-  annotations: {helm.sh/resource-policy: keep}
-immutable: true
-data:
-  pin: {{ if $old }}{{ $old.data.pin }}{{ else }}{{ randAlphaNum 32 | b64enc }}{{ end }}
-{{- end }}
 {{- if $embedded }}
 ---
 apiVersion: v1
@@ -130,6 +37,22 @@ data:
     objectstore.backend = file
     log.level = ERROR
 {{- end }}
+{{- if $several }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  namespace: {{ $ns }}
+  labels:
+    {{- include "rempart.keysLabels" $ | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      {{- include "rempart.keysSelector" $ | nindent 6 }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -139,8 +62,10 @@ metadata:
   labels:
     {{- include "rempart.keysLabels" $ | nindent 4 }}
 spec:
-  # One: the ledger has one writer, and SoftHSM does not bear two.
-  replicas: 1
+  replicas: {{ .replicas }}
+  {{- with include "rempart.keysPodManagementPolicy" $ }}
+  podManagementPolicy: {{ . }}
+  {{- end }}
   serviceName: {{ $name }}
   selector:
     matchLabels:
@@ -150,6 +75,8 @@ spec:
       labels:
         {{- include "rempart.keysSelector" $ | nindent 8 }}
         app.kubernetes.io/part-of: rempart
+      annotations:
+        {{- merge .podAnnotations (dict "kubectl.kubernetes.io/default-container" "keys") | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: true
@@ -158,7 +85,29 @@ spec:
       # Keys stay where their region is.
       nodeSelector:
         kubernetes.io/os: linux
-        rempart.node-restriction.kubernetes.io/region: {{ .region }}
+        rempart.node-restriction.kubernetes.io/region: {{ .region | quote }}
+      {{- with .priorityClassName }}
+      priorityClassName: {{ . }}
+      {{- end }}
+      {{- with .tolerations }}
+      tolerations:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .affinity }}
+      affinity:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- if $several }}
+      topologySpreadConstraints:
+      {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+      - topologyKey: {{ . }}
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector:
+          matchLabels:
+            {{- include "rempart.keysSelector" $ | nindent 12 }}
+      {{- end }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -172,7 +121,14 @@ spec:
       {{- $environment := .hsm.env }}
       {{- if $embedded }}
       {{- $environment = append $environment (dict "name" "SOFTHSM2_CONF" "value" "/etc/softhsm/softhsm2.conf") }}
+      {{- end }}
+      {{- if or $embedded .extraInitContainers }}
       initContainers:
+      {{- end }}
+      {{- range .extraInitContainers }}
+      {{- include "rempart.keysContainer" (dict "container" . "resources" $resources) | nindent 6 }}
+      {{- end }}
+      {{- if $embedded }}
       - name: token
         image: {{ include "rempart.image" $ | quote }}
         imagePullPolicy: {{ $.Values.image.pullPolicy }}
@@ -184,6 +140,10 @@ spec:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
           capabilities: {drop: [ALL]}
+        {{- with $resources }}
+        resources:
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
         volumeMounts:
         - {name: state, mountPath: /var/lib/rempart-keys, subPath: state}
         - {name: state, mountPath: /var/lib/softhsm, subPath: softhsm}
@@ -205,12 +165,38 @@ spec:
         {{- end }}
         - --hsm-token={{ .hsm.token }}
         - --hsm-pin-file=/etc/rempart-keys/pin/pin
+        {{- if $several }}
+        # Time for every node to stop sending new connections to a pod that is being deleted.
+        - --shutdown-delay=5s
+        {{- end }}
+        {{- if ne .ledger.compress "auto" }}
+        - --ledger-compress={{ .ledger.compress }}
+        {{- end }}
+        {{- range .ledger.startNewAfter }}
+        - --new-ledger={{ . }}
+        {{- end }}
+        {{- if $archive.url }}
+        - {{ printf "--archive-url=%s" $archive.url | quote }}
+        - --archive-credentials-dir=/etc/rempart-keys/archive-credentials
+        - --archive-keep={{ $archive.keep }}
+        {{- with $archive.region }}
+        - --archive-region={{ . }}
+        {{- end }}
+        {{- if $archive.caSecretName }}
+        - --archive-ca-file=/etc/rempart-keys/archive-ca/ca.crt
+        {{- end }}
+        {{- if $archive.allowPlainHTTP }}
+        - --archive-allow-plain-http
+        {{- end }}
+        {{- end }}
         - --metrics-addr=:{{ $.Values.metrics.port }}
         - --health-addr=:{{ $.Values.health.port }}
         - --log-level={{ $.Values.operator.logLevel }}
         - --log-format={{ $.Values.operator.logFormat }}
-        {{- with $environment }}
         env:
+        - name: REMPART_REPLICA
+          valueFrom: {fieldRef: {fieldPath: metadata.name}}
+        {{- with $environment }}
           {{- toYaml . | nindent 8 }}
         {{- end }}
         ports:
@@ -224,13 +210,14 @@ spec:
           failureThreshold: 3
         readinessProbe:
           httpGet: {path: /readyz, port: health}
-          periodSeconds: 5
+          # With several replicas, readiness decides which of them get requests.
+          periodSeconds: {{ ternary 2 5 $several }}
           timeoutSeconds: 5
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
           capabilities: {drop: [ALL]}
-        {{- with .resources }}
+        {{- with $resources }}
         resources:
           {{- toYaml . | nindent 10 }}
         {{- end }}
@@ -242,6 +229,18 @@ spec:
         {{- end }}
         - {name: pin, mountPath: /etc/rempart-keys/pin, readOnly: true}
         - {name: tls, mountPath: /etc/rempart-keys/tls, readOnly: true}
+        {{- if $archive.url }}
+        - {name: archive-credentials, mountPath: /etc/rempart-keys/archive-credentials, readOnly: true}
+        {{- if $archive.caSecretName }}
+        - {name: archive-ca, mountPath: /etc/rempart-keys/archive-ca, readOnly: true}
+        {{- end }}
+        {{- end }}
+        {{- with .extraVolumeMounts }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- range .extraContainers }}
+      {{- include "rempart.keysContainer" (dict "container" . "resources" $resources) | nindent 6 }}
+      {{- end }}
       volumes:
       {{- if $embedded }}
       - name: softhsm
@@ -250,7 +249,19 @@ spec:
       - name: pin
         secret: {secretName: {{ .hsm.pinSecretName | default (printf "%s-pin" $name) }}, defaultMode: 0440}
       - name: tls
-        secret: {secretName: {{ .tls.secretName | default (printf "%s-tls" $name) }}, defaultMode: 0440}
+        secret: {secretName: {{ include "rempart.keysTlsSecret" $ }}, defaultMode: 0440}
+      {{- if $archive.url }}
+      # Optional: a missing Secret must stop the uploads only, not the tenants.
+      - name: archive-credentials
+        secret: {secretName: {{ $archive.credentialsSecretName }}, defaultMode: 0440, optional: true}
+      {{- with $archive.caSecretName }}
+      - name: archive-ca
+        secret: {secretName: {{ . }}, items: [{key: ca.crt, path: ca.crt}], optional: true}
+      {{- end }}
+      {{- end }}
+      {{- with .extraVolumes }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
   volumeClaimTemplates:
   - metadata:
       name: state

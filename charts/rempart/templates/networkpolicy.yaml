@@ -1,9 +1,5 @@
 {{- $policy := .Values.networkPolicy | default dict }}
 {{- if $policy.enabled }}
-{{- $server := $policy.apiServer | default dict }}
-{{- if not $server.cidrs }}
-{{- fail "networkPolicy.apiServer.cidrs: needed where networkPolicy.enabled is true, or the operator reaches no API server" }}
-{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -17,13 +13,36 @@ spec:
       {{- include "rempart.selector" . | nindent 6 }}
   policyTypes: [Egress]
   egress:
-  - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
-  - to:
-    {{- range $server.cidrs }}
-    - ipBlock: {cidr: {{ . | quote }}}
-    {{- end }}
-    ports: [{port: {{ $server.port | default 6443 }}, protocol: TCP}]
+  {{- include "rempart.clusterEgress" . | nindent 2 }}
   {{- with $policy.services }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
+{{- end }}
+{{- with include "rempart.keysValues" . | fromYaml }}
+{{- if and .enabled .networkPolicy.enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "rempart.keys" $ }}
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "rempart.keysLabels" $ | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "rempart.keysSelector" $ | nindent 6 }}
+  policyTypes: [Ingress, Egress]
+  # From anywhere: clients are in every namespace, and the API server's proxy is in none. A sidecar's ports stay closed.
+  ingress:
+  - ports:
+    {{- range list 8200 $.Values.metrics.port $.Values.health.port }}
+    - {port: {{ . }}, protocol: TCP}
+    {{- end }}
+  egress:
+  {{- include "rempart.clusterEgress" $ | nindent 2 }}
+  {{- with .networkPolicy.egress }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- end }}
 {{- end }}

@@ -185,6 +185,11 @@ python_tools() {
 # Helm 4, from conda-forge; `hack/bootstrap helm4` installs it if there is micromamba.
 HELM4_VERSION=4.2.0
 helm4_dir() { say "$CACHE/conda/helm-$HELM4_VERSION"; }
+# Likewise `hack/bootstrap seaweedfs`, an S3 server, and `hack/bootstrap p11-kit`, which serves SoftHSM over a socket (Debian's has no AES-GCM).
+SEAWEEDFS_VERSION=4.18
+seaweedfs_dir() { say "$CACHE/conda/seaweedfs-$SEAWEEDFS_VERSION"; }
+P11_KIT_VERSION=0.26.5
+p11_kit_dir() { say "$CACHE/conda/p11-kit-$P11_KIT_VERSION"; }
 
 # pod_security_fixtures: where the pods are that Pod Security admission's own tests hold to the level restricted, in its
 # newest version: pass/*.yaml and fail/*.yaml, as hack/bootstrap takes them from the module that hack/control-plane pins

@@ -52,7 +52,7 @@ spec: {region: france, algorithm: aes256-gcm, operations: [encrypt, decrypt, rot
 apiVersion: rempart.dev/v1alpha1
 kind: TenantKey
 metadata: {name: receipts, namespace: acme}
-spec: {region: france, algorithm: ecdsa-p256, operations: [sign, verify], allow: [{serviceAccount: friend}]}
+spec: {region: france, algorithm: ecdsa-p256, operations: [sign, verify, rotate], allow: [{serviceAccount: friend}]}
 EOF
 }
 
@@ -84,4 +84,13 @@ jwt=\$('$1/jwt' friend)
 curl -sS --fail-with-body --cacert '$above/ca.pem' -d "{\"role\":\"any\",\"jwt\":\"\$jwt\"}" "https://\$KEYS_ADDRESS/v1/auth/kubernetes/login" |
   jq -r .auth.client_token
 EOF
+}
+
+# start_key_cluster: for a check that has sourced own_cluster.sh. Starts its cluster, runs declare_keys, and creates a certificate in $state.
+# shellcheck disable=SC2154  # name and state are own_cluster.sh's
+start_key_cluster() {
+  "$ROOT/hack/cluster" up "$name" >/dev/null
+  eval "$("$ROOT/hack/cluster" env "$name")"
+  declare_keys >/dev/null
+  make_certificate "$state"
 }

@@ -16,7 +16,8 @@ import (
 
 // `driver keys` measures the key service beside its twin (../peers/pkcs11): hack/bench keys. A subject is a folder with a program
 // `start`, which becomes the service and listens where KEYS_ADDRESS says, and one `token`, which prints a token that has logged in
-// there. Since SoftHSM does not bear two processes, one runs at a time; they take turns.
+// there. Since SoftHSM does not bear two processes, one runs at a time; they take turns. Two more cases measure the key service alone:
+// keys_neighbour.go and keys_creation.go.
 
 var operations = []string{"encrypt", "decrypt", "sign"}
 
@@ -47,6 +48,9 @@ type KeyResult struct {
 	Machine map[string]string `json:"machine"`
 	Lives   []*KeyLife        `json:"lives"`
 	Turns   []*KeyTurn        `json:"turns"`
+
+	Neighbours []*Neighbour `json:"neighbours,omitempty"`
+	Creations  []*Creation  `json:"creations,omitempty"`
 }
 
 type keyBench struct {
@@ -61,6 +65,8 @@ func keys(ctx context.Context, arguments []string) error {
 	flags := flag.NewFlagSet("keys", flag.ExitOnError)
 	work := flags.String("work", "", "folder with the subjects' folders, ca.pem beside them")
 	names := flags.String("subjects", "rempart,twin", "who takes part; ratios are those of the first to each other")
+	cases := flags.String("cases", "speed,neighbour,creation", "what is measured")
+	total := flags.Int("keys", 2000, "how many keys the case creation creates")
 	port := flags.Int("port", 18200, "where they listen, on loopback")
 	rounds := flags.Int("rounds", 5, "turns of each subject")
 	connections := flags.String("connections", "1,16,64", "how many at the same time")
@@ -81,44 +87,80 @@ func keys(ctx context.Context, arguments []string) error {
 	if *rounds < 1 || *rounds > 100 || *each <= 0 || *each > time.Minute {
 		return errors.New("-rounds goes from 1 to 100, -for to 1m")
 	}
+	if *total < 2*measuredKeys || *total > 20_000 {
+		return fmt.Errorf("-keys goes from %d to 20000", 2*measuredKeys)
+	}
+	chosen := strings.Split(*cases, ",")
 	runtime.GOMAXPROCS(1) // it has one core
-	subjects := strings.Split(*names, ",")
 	result := &KeyResult{When: time.Now().UTC(), Machine: machine()}
 	note(result.Machine, *facts)
-	for round := 1; round <= *rounds; round++ {
+	var err error
+	if slices.Contains(chosen, "speed") {
+		if err := b.speed(ctx, strings.Split(*names, ","), *rounds, *out, result); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(chosen, "neighbour") {
+		if result.Neighbours, err = b.neighbours(ctx); err != nil {
+			return fmt.Errorf("the noisy neighbour: %w", err)
+		}
+		neighbourTable(os.Stdout, result.Neighbours)
+	}
+	// Last, since its HSM lacks the other cases' keys, and their statuses then say so.
+	if slices.Contains(chosen, "creation") {
+		if result.Creations, err = b.creations(ctx, *total); err != nil {
+			return fmt.Errorf("creating keys: %w", err)
+		}
+		creationTable(os.Stdout, result.Creations)
+	}
+	return save(*out, result)
+}
+
+func (b *keyBench) speed(ctx context.Context, subjects []string, rounds int, out string, result *KeyResult) error {
+	for round := 1; round <= rounds; round++ {
 		for turn := range subjects {
 			name := subjects[(turn+round-1)%len(subjects)] // each goes first now and then
 			if err := b.round(ctx, name, round, result); err != nil {
 				return fmt.Errorf("%s, round %d: %w", name, round, err)
 			}
-			if err := save(*out, result); err != nil {
+			if err := save(out, result); err != nil {
 				return err
 			}
 			life := result.Lives[len(result.Lives)-1]
-			fmt.Printf("round %d/%d, %s: ready after %.0f ms, peak %.1f MiB (load %s)\n", round, *rounds, name, life.ReadyMs, float64(life.PeakRSSKiB)/1024, loadAverage())
+			fmt.Printf("round %d/%d, %s: ready after %.0f ms, peak %.1f MiB (load %s)\n", round, rounds, name, life.ReadyMs, float64(life.PeakRSSKiB)/1024, loadAverage())
 		}
 	}
 	keysTable(os.Stdout, result, subjects, b.connections)
 	return nil
 }
 
+// start starts the subject in this folder, and waits until it is ready.
+func (b *keyBench) start(ctx context.Context, folder string) (*Subject, *keyClient, error) {
+	client, err := newKeyClient(fmt.Sprintf("127.0.0.1:%d", b.port), b.ca)
+	if err != nil {
+		return nil, nil, err
+	}
+	subject, err := startProcess(b.subjectCores, filepath.Join(folder, "log"), []string{"KEYS_ADDRESS=" + client.address}, filepath.Join(folder, "start"))
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := client.waitUntilReady(ctx, subject); err != nil {
+		subject.Kill()
+		return nil, nil, err
+	}
+	return subject, client, nil
+}
+
 // round starts a subject, asks all of it, and ends it.
 func (b *keyBench) round(ctx context.Context, name string, round int, result *KeyResult) error {
-	folder, address := filepath.Join(b.work, name), fmt.Sprintf("127.0.0.1:%d", b.port)
-	subject, err := startProcess(b.subjectCores, filepath.Join(folder, "log"), []string{"KEYS_ADDRESS=" + address}, filepath.Join(folder, "start"))
+	folder := filepath.Join(b.work, name)
+	subject, client, err := b.start(ctx, folder)
 	if err != nil {
 		return err
 	}
 	defer subject.Kill() // where it was not stopped in order
-	client, err := newKeyClient(address, b.ca)
-	if err != nil {
-		return err
-	}
-	if err := client.waitUntilReady(ctx, subject); err != nil {
-		return err
-	}
 	ready := time.Since(subject.started)
-	if err := client.logIn(ctx, filepath.Join(folder, "token"), address); err != nil {
+	if err := client.logIn(ctx, filepath.Join(folder, "token"), client.address); err != nil {
 		return err
 	}
 	requests, err := client.requests()

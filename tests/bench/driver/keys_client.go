@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,6 +25,7 @@ import (
 type keyClient struct {
 	address, token string
 	tls            *tls.Config
+	from           net.Addr // nil: any
 }
 
 func newKeyClient(address, ca string) (*keyClient, error) {
@@ -136,19 +138,25 @@ type connection struct {
 	reader *bufio.Reader
 }
 
-// exchange wants a 200, and gives its body.
-func (c *connection) exchange(request []byte) ([]byte, error) {
+// roundTrip returns the answer and its body, whatever the status.
+func (c *connection) roundTrip(request []byte) (*http.Response, []byte, error) {
 	if err := c.conn.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if _, err := c.conn.Write(request); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	response, err := http.ReadResponse(c.reader, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	body, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
+	body, err := io.ReadAll(io.LimitReader(response.Body, 4<<20))
+	return response, body, err
+}
+
+// exchange wants a 200, and gives its body.
+func (c *connection) exchange(request []byte) ([]byte, error) {
+	response, body, err := c.roundTrip(request)
 	if err == nil && response.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s: %s", response.Status, bytes.TrimSpace(body))
 	}
@@ -159,7 +167,7 @@ type crew struct{ connections []*connection }
 
 func (c *keyClient) connect(ctx context.Context, n int) (*crew, error) {
 	all := &crew{}
-	dialer := &tls.Dialer{Config: c.tls}
+	dialer := &tls.Dialer{Config: c.tls, NetDialer: &net.Dialer{LocalAddr: c.from, Timeout: 30 * time.Second}}
 	for range n {
 		conn, err := dialer.DialContext(ctx, "tcp", c.address)
 		if err != nil {

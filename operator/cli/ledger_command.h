@@ -2,6 +2,7 @@
 // operator/keys/ledger/ledger_verify.h.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,10 +18,12 @@ namespace rempart::cli {
 
 struct LedgerArguments {
   std::vector<std::string> files;  // folders too, and - for standard input
-  std::vector<std::string> keys;   // files with a public key
+  std::vector<std::string> keys;   // files with a public key, or folders with *.pub.pem
   std::vector<std::string> kept;   // NUMBER:HASH
+  std::optional<int> replica;      // only this one's ledger
   std::string format = "text";
 };
+// Returns the subcommand `ledger`.
 CLI::App* AddLedgerCommand(CLI::App& app, LedgerArguments& arguments);
 
 // Exit code 0: proven. 1: not. 2: it cannot be told: a file or a key cannot be read, or there is nothing in them.
@@ -28,7 +31,7 @@ CLI::App* AddLedgerCommand(CLI::App& app, LedgerArguments& arguments);
 CommandResult VerifyLedger(const LedgerArguments& arguments, const keys::ReadSome& standard_input);
 
 // The same answer in text and JSON.
-std::string LedgerText(const keys::LedgerVerdict& verdict);
-std::string LedgerJson(const keys::LedgerVerdict& verdict);
+std::string LedgerText(const keys::RegionVerdict& region);
+std::string LedgerJson(const keys::RegionVerdict& region);
 
 }  // namespace rempart::cli

@@ -1,0 +1,21 @@
+// The files and keys that `kubectl rempart ledger verify` is given. Functions may be called from any thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "operator/keys/ledger/ledger_verify.h"
+#include "src/base/result.h"
+#include "src/crypto/public_key.h"
+
+namespace rempart::cli {
+
+// `given`: segments, plain or .zst; folders with segments; an export's folder; - for standard input. Each segment is
+// returned once. Errors: kInvalid, naming the path.
+Result<std::vector<keys::LedgerCopy>> FindLedgerCopies(const std::vector<std::string>& given,
+                                                       const keys::ReadSome& standard_input);
+
+// `given`: PEM files, and folders that are searched for *.pub.pem. Errors: kInvalid, naming --key and the path.
+Result<std::vector<crypto::PublicKey>> ReadLedgerKeys(const std::vector<std::string>& given);
+
+}  // namespace rempart::cli

@@ -89,6 +89,12 @@ std::string_view ToString(Reason reason) {
       return "BadRequest";
     case Reason::kLoginRefused:
       return "LoginRefused";
+    case Reason::kRateLimited:
+      return "RateLimited";
+    case Reason::kKeyDeleted:
+      return "KeyDeleted";
+    case Reason::kKeyMissing:
+      return "KeyMissing";
     case Reason::kLoginWithoutPod:
       return "LoginWithoutPod";
   }
@@ -98,6 +104,15 @@ std::string_view ToString(Reason reason) {
 bool SameAddress(std::string_view a, std::string_view b) {
   const auto one = AddressOf(a);
   return one && one == AddressOf(b);
+}
+
+std::string AddressKey(std::string_view text) {
+  const auto bytes = AddressOf(text);
+  return bytes ? std::string(bytes->begin(), bytes->end()) : std::string();
+}
+
+bool HasAddress(const Pod& pod, std::string_view address) {
+  return std::ranges::any_of(pod.addresses, [&](const std::string& own) { return SameAddress(own, address); });
 }
 
 std::string RegionOf(const api::TenantKey& key, const std::string& namespace_region) {
@@ -113,7 +128,7 @@ std::string WorkloadOf(const Pod& pod, const FindController& find) {
   Owner owner = pod.owner;
   for (int step = 0; step < kMostSteps; ++step) {
     if (owner.kind == OwnerKind::kNone || owner.kind == OwnerKind::kOther || owner.uid.empty()) return {};
-    const auto above = find(owner.kind, {pod.meta.key.ns, owner.name});
+    const auto above = find(owner);
     if (!above || above->meta.uid != owner.uid) return {};
     if (owner.kind == OwnerKind::kWorkload) return owner.name;
     owner = above->owner;
@@ -134,10 +149,23 @@ std::optional<Refusal> JudgeSession(const Session& session, const Caller& caller
                           Named(caller.ns), session.ns)));
   }
   const std::string pod = session.ns + "/" + session.pod;
-  if (!sight.pod || sight.pod->meta.uid != session.pod_uid) {
+  const bool same_pod = sight.pod && sight.pod->meta.uid == session.pod_uid;
+  if (sight.pod_may_lag && (!same_pod || (rules.check_addresses && sight.pod->addresses.empty()))) {
+    // Not a denial: some clients do not log in again after one.
+    return Refuse(same_pod ? Reason::kOtherAddress : Reason::kPodGone,
+                  Error::Transient(Say(sight.language, "this replica has not seen the pod {} run yet: try again",
+                                       "cette réplique n'a pas encore vu le pod {} s'exécuter : réessayez", pod)));
+  }
+  if (!same_pod) {
     return Refuse(Reason::kPodGone,
                   Error::Denied(Say(sight.language, "the pod {} has ended or is another one now: log in anew",
                                     "le pod {} est terminé ou c'en est un autre : reconnectez-vous", pod)));
+  }
+  if (sight.pod->deletion && sight.now - kDeletionLeeway > *sight.pod->deletion) {
+    return Refuse(Reason::kPodGone,
+                  Error::Denied(Say(sight.language, "the pod {} was deleted, and its grace period ended at {}",
+                                    "le pod {} a été supprimé, et son délai de grâce a pris fin à {}", pod,
+                                    FormatTime(*sight.pod->deletion))));
   }
   if (sight.pod->service_account != session.service_account) {
     return Refuse(Reason::kOtherAccount,
@@ -145,9 +173,7 @@ std::optional<Refusal> JudgeSession(const Session& session, const Caller& caller
                                     "le pod {} ne s'exécute pas sous le compte {} : reconnectez-vous", pod,
                                     session.service_account)));
   }
-  const bool its_own = std::ranges::any_of(
-      sight.pod->addresses, [&](const std::string& address) { return SameAddress(address, caller.peer); });
-  if (rules.check_addresses && !its_own) {
+  if (rules.check_addresses && !HasAddress(*sight.pod, caller.peer)) {
     return Refuse(Reason::kOtherAddress,
                   Error::Denied(Say(sight.language,
                                     "the request comes from {}, which is no address of the pod {}: a token is used by "
@@ -174,6 +200,12 @@ std::optional<Refusal> JudgeUse(const Session& session, const std::string& name,
   }
   const api::TenantKey& key = *sight.key;
   const std::string full_name = key.meta.key.ToString();
+  if (key.meta.deleting) {
+    return Refuse(
+        Reason::kKeyDeleted,
+        Error::Denied(Say(language, "the TenantKey {} is being deleted: use another key",
+                          "la TenantKey {} est en cours de suppression : utilisez une autre clé", full_name)));
+  }
   const std::string& region = RegionOf(key, sight.namespace_region);
   if (region.empty()) {
     return Refuse(

@@ -24,17 +24,20 @@ enum class Reason : std::uint8_t {
   kOtherAccount,    // it runs as another account than the session's
   kOtherAddress,    // the request does not come from the pod
   kNoSuchKey,
-  kKeyInvalid,      // its spec cannot be used
-  kNoRegion,        // neither the key nor its namespace names one
-  kOtherRegion,     // the key is of another region than this key service
-  kNodeOutside,     // the pod's node is not in the key's region now
-  kNotAllowed,      // the key does not allow the pod
-  kWrongOperation,  // the key is not for this
-  kKeyWaits,        // for an admin of the region, or to be made
-  kBadCiphertext,   // not this key's, or not with this context
-  kBadRequest,      // what else is wrong with what was asked
-  kLoginRefused,    // the API server does not know the token, or it is for somebody else
-  kLoginWithoutPod,
+  kKeyInvalid,       // its spec cannot be used
+  kNoRegion,         // neither the key nor its namespace names one
+  kOtherRegion,      // the key is of another region than this key service
+  kNodeOutside,      // the pod's node is not in the key's region now
+  kNotAllowed,       // the key does not allow the pod
+  kWrongOperation,   // the key is not for this
+  kKeyWaits,         // for an admin of the region, or to be made
+  kBadCiphertext,    // not this key's, or not with this context
+  kBadRequest,       // what else is wrong with what was asked
+  kLoginRefused,     // the API server does not know the token, or it is for somebody else
+  kRateLimited,      // by a rate limit of the namespace or the key
+  kKeyDeleted,       // the TenantKey is being deleted
+  kKeyMissing,       // the HSM lacks a key that the TenantKey's status names
+  kLoginWithoutPod,  // stays last: the metrics count up to it
 };
 std::string_view ToString(Reason reason);  // "NodeOutside"
 
@@ -51,7 +54,12 @@ struct Sight {
   std::string namespace_region;  // of that namespace's label; "" for none
   std::string workload;          // that the pod belongs to, see WorkloadOf; "" for none, or where it does not matter
   api::Language language = api::Language::kEnglish;
+  WallTime now{};
+  bool pod_may_lag = false;  // the login is new, and another replica may have seen the pod before this one
 };
+
+// How long a session outlives its pod's deletionTimestamp. The API server gives the pod's tokens the same time.
+inline constexpr Duration kDeletionLeeway = std::chrono::seconds(60);
 
 struct Rules {
   std::string region;           // that this key service is for
@@ -70,13 +78,16 @@ bool Allows(const api::TenantKey& key, const Pod& pod, const std::string& worklo
 std::string RegionOf(const api::TenantKey& key, const std::string& namespace_region);
 
 // The TenantWorkload that stands above the pod, by uids: Pod -> ReplicaSet -> Deployment -> TenantWorkload, or through
-// a StatefulSet, DaemonSet, Job, or Job and CronJob. `find` gives the object of that kind and key, null for none. ""
+// a StatefulSet, DaemonSet, Job, or Job and CronJob. `find` gives the owner in the pod's namespace, null for none. ""
 // where there is no such workload.
-using FindController = std::function<std::shared_ptr<const Controller>(OwnerKind, const kube::ObjectKey&)>;
+using FindController = std::function<ControllerPtr(const Owner&)>;
 std::string WorkloadOf(const Pod& pod, const FindController& find);
 
 // Whether both texts are the same IP address, in whatever form; an IPv4 address within IPv6 (::ffff:10.0.0.1) is that
 // address.
 bool SameAddress(std::string_view a, std::string_view b);
+// The same 16 bytes for each form of one address; "" if the text is no address.
+std::string AddressKey(std::string_view text);
+bool HasAddress(const Pod& pod, std::string_view address);
 
 }  // namespace rempart::keys

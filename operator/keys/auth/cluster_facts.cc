@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <unordered_set>
 #include <utility>
 
 #include "operator/api/names.h"
@@ -13,11 +14,10 @@ namespace rempart::keys {
 
 namespace {
 
-// The server ends such a watch after 10 to 20 s (kube::ReflectorOptions spreads it), well within the patience.
-constexpr std::chrono::seconds kShortWatch{10};
-constexpr std::chrono::seconds kShortSilence{22};
 // That all is well is looked at anew after this, and not for each of thousands of requests a second.
 constexpr std::chrono::milliseconds kGlance{200};
+static_assert(Deletions::kKept >= ClusterFacts::kPatience,
+              "Look must know each pod that was deleted since a new login");
 
 }  // namespace
 
@@ -35,10 +35,20 @@ ClusterFacts::ClusterFacts(std::string own_region, Clock& clock)
       jobs("jobs", DecodeController),
       cron_jobs("cronjobs", DecodeController),
       own_region_(std::move(own_region)),
-      clock_(clock) {
+      clock_(clock),
+      deletions_(clock) {
+  pods_by_address_ = pods.AddIndex([](const Pod& pod, const std::function<void(std::string_view)>& emit) {
+    for (const std::string& address : pod.addresses)
+      if (const std::string key = AddressKey(address); !key.empty()) emit(key);
+  });
+  for (auto* store : {&workloads, &replica_sets, &deployments, &stateful_sets, &daemon_sets, &jobs, &cron_jobs}) {
+    store->AddListener(
+        [this](const ControllerPtr& before, const ControllerPtr& after) { deletions_.OwnerChanged(before, after); });
+  }
   keys_by_namespace_ = keys.AddIndex(
       [](const api::TenantKey& key, const std::function<void(std::string_view)>& emit) { emit(key.meta.key.ns); });
-  pods.AddListener([this](const PodPtr&, const PodPtr&) {
+  pods.AddListener([this](const PodPtr& before, const PodPtr& after) {
+    if (before && (!after || after->meta.uid != before->meta.uid)) deletions_.PodDeleted(before->meta.uid);
     if (awaiting_ == 0) return;
     const std::scoped_lock lock(pods_mutex_);
     pods_changed_.notify_all();
@@ -72,8 +82,8 @@ void ClusterFacts::Watch(kube::Api& api, Random& random, Metrics& metrics, std::
     auto heard = std::make_shared<HeardApi>(api, clock_);
     watched.store->Subscribe([heard](std::uint64_t seen) { heard->Taken(seen); });
     if (watched.decides) {
-      options.watch_timeout = kShortWatch;
-      options.idle_timeout = kShortSilence;
+      options.watch_timeout = HeardApi::kWatchTimeout;
+      options.idle_timeout = HeardApi::kIdleTimeout;
     }
     {
       const std::scoped_lock lock(ears_mutex_);
@@ -129,21 +139,64 @@ const kube::Store<Controller>* ClusterFacts::StoreOf(OwnerKind kind) const {
   return nullptr;
 }
 
+ControllerPtr ClusterFacts::FindOwner(const Pod& pod, const Owner& owner) const {
+  const auto* store = StoreOf(owner.kind);
+  if (store == nullptr) return nullptr;
+  const kube::ObjectKey key{pod.meta.key.ns, owner.name};
+  if (ControllerPtr live = store->Get(key); live && live->meta.uid == owner.uid) return live;
+  ControllerPtr deleted = deletions_.FindOwner(owner.uid, pod.meta.deleting);
+  // A pod's author writes its owner reference, and may name a uid of another namespace or of another kind.
+  if (!deleted || deleted->meta.key != key) return nullptr;
+  const bool is_workload = deleted->owner.kind == OwnerKind::kNone;
+  return is_workload == (owner.kind == OwnerKind::kWorkload) ? deleted : nullptr;
+}
+
 std::string ClusterFacts::WorkloadOfPod(const Pod& pod) const {
-  return WorkloadOf(pod, [this](OwnerKind kind, const kube::ObjectKey& key) {
-    const auto* store = StoreOf(kind);
-    return store == nullptr ? nullptr : store->Get(key);
-  });
+  return WorkloadOf(pod, [&](const Owner& owner) { return FindOwner(pod, owner); });
+}
+
+std::string ClusterFacts::WorkloadOfSession(const Session& session, const Pod& pod) const {
+  std::string workload = WorkloadOfPod(pod);
+  const bool owned = StoreOf(pod.owner.kind) != nullptr;
+  if (workload.empty() && owned && pod.meta.deleting && pod.meta.uid == session.pod_uid) return session.workload;
+  return workload;
+}
+
+std::string ClusterFacts::NamespaceOfAddress(std::string_view address) const {
+  const std::vector<PodPtr> found = pods.ByIndex(pods_by_address_, AddressKey(address));  // ordered by namespace
+  if (found.empty() || found.front()->meta.key.ns != found.back()->meta.key.ns) return {};
+  return found.front()->meta.key.ns;
+}
+
+bool ClusterFacts::PodMayExist(const kube::ObjectKey& pod, const std::string& uid) const {
+  if (!Current()) return true;
+  const PodPtr found = pods.Get(pod);
+  return found && found->meta.uid == uid;
+}
+
+void ClusterFacts::Sweep() {
+  std::unordered_set<std::string> needed;
+  for (const PodPtr& pod : pods.List()) {
+    if (!pod->meta.deleting) continue;
+    (void)WorkloadOf(*pod, [&](const Owner& owner) {
+      needed.insert(owner.uid);
+      return FindOwner(*pod, owner);
+    });
+  }
+  deletions_.Sweep(needed);
 }
 
 Sight ClusterFacts::Look(const Session& session, const std::string& key) const {
   Sight sight;
+  sight.now = clock_.Now();
   sight.pod = pods.Get({session.ns, session.pod});
+  if (!sight.pod || sight.pod->meta.uid != session.pod_uid || sight.pod->addresses.empty())
+    sight.pod_may_lag = sight.now - session.created < kPatience && !deletions_.WasPodDeleted(session.pod_uid);
   if (sight.pod && !sight.pod->node.empty()) sight.node = nodes.Get({"", sight.pod->node});
   if (!key.empty()) sight.key = keys.Get({session.ns, key});
   sight.namespace_region = NamespaceRegion(session.ns);
   if (sight.pod && sight.key && !sight.key->AllowsAccount(sight.pod->service_account))
-    sight.workload = WorkloadOfPod(*sight.pod);
+    sight.workload = WorkloadOfSession(session, *sight.pod);
   if (const RegionPtr region = OwnRegion()) sight.language = region->language;
   return sight;
 }
@@ -158,9 +211,9 @@ std::string ClusterFacts::NamespaceRegion(const std::string& ns) const {
 }
 
 PodPtr ClusterFacts::AwaitPod(const kube::ObjectKey& pod, const std::string& uid, MonoTime deadline,
-                              std::stop_token stop) {
+                              std::stop_token stop, bool needs_address) {
   const auto complete = [&](const PodPtr& found) {
-    return found && found->meta.uid == uid && !found->node.empty() && !found->addresses.empty();
+    return found && found->meta.uid == uid && !found->node.empty() && (!needs_address || !found->addresses.empty());
   };
   PodPtr found = pods.Get(pod);
   if (complete(found)) return found;

@@ -9,10 +9,12 @@
 #include <mutex>
 #include <stop_token>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/api/tenant_key.h"
 #include "operator/keys/auth/access.h"
+#include "operator/keys/auth/deletions.h"
 #include "operator/keys/auth/heard_api.h"
 #include "operator/keys/model/facts.h"
 #include "src/base/clock.h"
@@ -55,14 +57,24 @@ class ClusterFacts {
 
   // What is known of the session's pod, and of the TenantKey `key` of its namespace.
   Sight Look(const Session& session, const std::string& key) const;
+  // Owners that were deleted still count while the pod terminates, and for Deletions::kOwnerGrace otherwise.
   std::string WorkloadOfPod(const Pod& pod) const;
+  // The same; for a terminating pod whose owners were deleted before this process started, the workload at login.
+  std::string WorkloadOfSession(const Session& session, const Pod& pod) const;
+  // The namespace of the pods that have this IP address; "" if there is none, or more than one.
+  std::string NamespaceOfAddress(std::string_view address) const;
+  // False only if the caches are current and do not have this pod.
+  bool PodMayExist(const kube::ObjectKey& pod, const std::string& uid) const;
+  // Forgets deleted pods and owners that no longer matter. Call it about once a minute.
+  void Sweep();
   std::vector<api::TenantKeyPtr> KeysOf(const std::string& ns) const;
   std::string NamespaceRegion(const std::string& ns) const;
   RegionPtr OwnRegion() const { return regions.Get({"", own_region_}); }
 
   // The pod with that uid, once it sits on a node and has addresses: what a kubelet reports may arrive after a pod's
   // first request. As it is then, or null, where that does not happen before `deadline`.
-  PodPtr AwaitPod(const kube::ObjectKey& pod, const std::string& uid, MonoTime deadline, std::stop_token stop);
+  PodPtr AwaitPod(const kube::ObjectKey& pod, const std::string& uid, MonoTime deadline, std::stop_token stop,
+                  bool needs_address = true);
 
  private:
   struct Watched {
@@ -72,10 +84,12 @@ class ClusterFacts {
   };
   std::vector<Watched> All();
   const kube::Store<Controller>* StoreOf(OwnerKind kind) const;
+  ControllerPtr FindOwner(const Pod& pod, const Owner& owner) const;
 
   const std::string own_region_;
   Clock& clock_;
-  int keys_by_namespace_ = 0;
+  Deletions deletions_;
+  int keys_by_namespace_ = 0, pods_by_address_ = 0;
   struct Ear {
     std::string what;
     const kube::StoreProgress* store;

@@ -18,6 +18,10 @@ namespace rempart::keys {
 // Thread-safe. `api` and `clock` must outlive it.
 class HeardApi final : public kube::Api {
  public:
+  // For the reflector. The server ends such a watch after 10 to 20 s, well within ClusterFacts::kPatience.
+  static constexpr std::chrono::seconds kWatchTimeout{10};
+  static constexpr std::chrono::seconds kIdleTimeout{22};
+
   HeardApi(kube::Api& api, Clock& clock) : api_(api), clock_(clock) { Hear(); }
 
   // Lists begin a full state, which the store has yet to take; a look changes nothing.

@@ -1,5 +1,6 @@
 #include "operator/keys/model/facts.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -15,6 +16,7 @@ using api::KnownText;
 
 constexpr std::size_t kMaxAddresses = 8;  // a pod has one a family
 constexpr std::size_t kMaxReturning = 1000;
+constexpr std::size_t kMaxRateLimits = 1000;
 
 struct KnownKind {
   const kube::Resource* resource;
@@ -59,6 +61,16 @@ Result<T> WithMeta(kube::View object, const char* what) {
   return fact;
 }
 
+std::vector<NamespaceLimit> DecodeRateLimits(kube::View entries) {
+  std::vector<NamespaceLimit> limits;
+  entries.ForEachElement([&](kube::View entry) {
+    const std::int64_t rate = entry["usesPerSecond"].Int();
+    if (rate < 1 || limits.size() >= kMaxRateLimits) return;
+    limits.push_back({KnownText(entry["namespace"]), rate, std::max<std::int64_t>(entry["burst"].Int(), 0)});
+  });
+  return limits;
+}
+
 }  // namespace
 
 Result<Pod> DecodePod(kube::View object) {
@@ -74,6 +86,9 @@ Result<Pod> DecodePod(kube::View object) {
   });
   pod->addresses.shrink_to_fit();
   pod->owner = ControllerOf(object["metadata"]);
+  if (pod->meta.deleting) {
+    if (const auto deletion = ParseTime(object["metadata"]["deletionTimestamp"].Str())) pod->deletion = *deletion;
+  }
   return pod;
 }
 
@@ -109,6 +124,7 @@ Result<Region> DecodeRegion(kube::View object) {
   if (!region) return region;
   const kube::View spec = object["spec"];
   if (spec["language"].Str() == "fr") region->language = api::Language::kFrench;
+  region->rate_limits = DecodeRateLimits(spec["tenantKeys"]["rateLimits"]);
   const kube::View returning = spec["tenantKeys"]["returning"];
   if (returning.Size() > kMaxReturning) return region;  // which the schema refuses
   bool readable = true;
@@ -118,7 +134,8 @@ Result<Region> DecodeRegion(kube::View object) {
     readable = readable && until && (use == "FormerKey" || use == "NewKey");
     if (!readable) return;
     // A name that is there but no text equals no key's name.
-    region->returning.push_back({KnownText(entry["namespace"]), KnownText(entry["name"]), *until, use == "FormerKey"});
+    region->returning.push_back({KnownText(entry["namespace"]), KnownText(entry["name"]), *until, use == "FormerKey",
+                                 KnownText(entry["keyUID"])});
   });
   region->returning.shrink_to_fit();
   return region;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,7 @@ struct Pod {
   std::string service_account;
   std::vector<std::string> addresses;  // status.podIPs
   Owner owner;
+  std::optional<WallTime> deletion;  // metadata.deletionTimestamp: the end of its grace period
 };
 Result<Pod> DecodePod(kube::View object);  // kNotFound for one that has ended
 
@@ -72,6 +74,13 @@ struct Returning {
   std::string ns, name;  // "" for every one
   WallTime created_until{};
   bool former = false;  // it is the key that the HSM has; else a new one
+  std::string key_uid;  // keyUID; "" if it is not given
+};
+
+// An entry of spec.tenantKeys.rateLimits.
+struct NamespaceLimit {
+  std::string ns;                               // "" for every namespace
+  std::int64_t uses_per_second = 0, burst = 0;  // burst is 0 if it is not given
 };
 
 struct Region {
@@ -79,10 +88,12 @@ struct Region {
   api::Language language = api::Language::kEnglish;
   // In their order, up to one that cannot be read: what stands behind it might not have been meant.
   std::vector<Returning> returning;
+  std::vector<NamespaceLimit> rate_limits;
 };
 Result<Region> DecodeRegion(kube::View object);
 
 using PodPtr = std::shared_ptr<const Pod>;
+using ControllerPtr = std::shared_ptr<const Controller>;
 using NodePtr = std::shared_ptr<const Node>;
 using RegionPtr = std::shared_ptr<const Region>;
 

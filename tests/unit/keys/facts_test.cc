@@ -88,5 +88,25 @@ TEST(DecodeRegion, WhatItsAdminsDecide) {
   EXPECT_EQ(region_of({good, odd, all}).returning.size(), 1u) << "what stands behind might not have been meant";
 }
 
+TEST(DecodeRegion, RateLimitsAndTheChosenKey) {
+  const Json spec = Json::parse(R"({"tenantKeys": {
+    "returning": [{"createdUntil": "2026-12-18T16:40:00Z", "use": "FormerKey", "keyUID": "k"}],
+    "rateLimits": [{"namespace": "acme", "usesPerSecond": 5, "burst": 9}, {"usesPerSecond": 0}, {"usesPerSecond": 7}]}})");
+  const Region region = Decoded(Object({{"spec", spec}}), DecodeRegion).value();
+  EXPECT_EQ(region.returning.at(0).key_uid, "k");
+  ASSERT_EQ(region.rate_limits.size(), 2u);
+  EXPECT_EQ(region.rate_limits[0].ns, "acme");
+  EXPECT_EQ(region.rate_limits[0].uses_per_second, 5);
+  EXPECT_EQ(region.rate_limits[0].burst, 9);
+  EXPECT_EQ(region.rate_limits[1].ns, "");
+  EXPECT_EQ(region.rate_limits[1].burst, 0);
+}
+
+TEST(DecodePod, KeepsTheEndOfTheGracePeriod) {
+  EXPECT_FALSE(Decoded(Object(Json::object()), DecodePod).value().deletion);
+  const Json object = Object({{"metadata", {{"deletionTimestamp", "2026-12-18T16:40:00Z"}}}});
+  EXPECT_EQ(FormatTime(Decoded(object, DecodePod).value().deletion.value()), "2026-12-18T16:40:00Z");
+}
+
 }  // namespace
 }  // namespace rempart::keys::facts_test

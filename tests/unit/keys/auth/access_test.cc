@@ -126,12 +126,10 @@ class Controllers {
   std::string WorkloadOf(Owner owner) const {
     Pod pod = MakePod();
     pod.owner = std::move(owner);
-    return keys::WorkloadOf(pod,
-                            [this](OwnerKind kind, const kube::ObjectKey& key) -> std::shared_ptr<const Controller> {
-                              EXPECT_EQ(key.ns, "acme");
-                              const auto found = all_.find({kind, key.name});
-                              return found == all_.end() ? nullptr : found->second;
-                            });
+    return keys::WorkloadOf(pod, [this](const Owner& above) -> ControllerPtr {
+      const auto found = all_.find({above.kind, above.name});
+      return found == all_.end() ? nullptr : found->second;
+    });
   }
 
  private:

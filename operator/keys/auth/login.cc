@@ -30,8 +30,8 @@ std::string HowTo(const std::string& audience) {
       audience);
 }
 
-// The claim `exp` (RFC 7519). The API server has verified the token; TokenReview does not say when it ends.
-std::optional<WallTime> EndOf(std::string_view token) {
+// The payload of a JWT (RFC 7519), valid until the thread parses something else.
+std::optional<kube::View> ClaimsOf(std::string_view token) {
   const std::size_t first = token.find('.');
   const std::size_t second = first == token.npos ? token.npos : token.find('.', first + 1);
   if (second == token.npos) return std::nullopt;
@@ -40,6 +40,13 @@ std::optional<WallTime> EndOf(std::string_view token) {
   const auto text = crypto::DecodeBase64(payload);
   if (!text) return std::nullopt;
   const auto claims = kube::ParseOnThread(*text);
+  if (!claims) return std::nullopt;
+  return *claims;
+}
+
+// The claim `exp`. The API server has verified the token; TokenReview does not say when it ends.
+std::optional<WallTime> EndOf(std::string_view token) {
+  const auto claims = ClaimsOf(token);
   if (!claims) return std::nullopt;
   const auto seconds = (*claims)["exp"].AsInt();
   constexpr std::int64_t kLatest = 9'000'000'000;  // in the year 2255, which a clock of nanoseconds still has
@@ -97,6 +104,16 @@ Result<Session> ReadTokenReview(std::string_view answer, std::string_view token,
   if (!end) return Fail(Error::Denied(fmt::format("the login token does not say when it ends: {}", HowTo(audience))));
   session.expires = *end;
   return session;
+}
+
+std::optional<kube::ObjectKey> ClaimedPod(std::string_view token) {
+  if (token.size() > kMaxLoginToken) return std::nullopt;
+  const auto claims = ClaimsOf(token);
+  if (!claims) return std::nullopt;
+  const kube::View bound = (*claims)["kubernetes.io"];
+  kube::ObjectKey pod{std::string(bound["namespace"].Str()), std::string(bound["pod"]["name"].Str())};
+  if (pod.ns.empty() || pod.name.empty()) return std::nullopt;
+  return pod;
 }
 
 Reason ReasonOfLogin(const Error& error) {

@@ -2,6 +2,7 @@
 // thread.
 #pragma once
 
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -19,6 +20,9 @@ inline constexpr std::size_t kMaxLoginToken = 16 * 1024;  // bytes; Kubernetes' 
 // What is known of a token that the API server took: account, pod, node, and when it ends. `role` and what Sessions
 // gives are not set. Errors: kDenied (not taken, not for `audience`, of no pod, without an end), kTransient.
 Result<Session> ReadTokenReview(std::string_view answer, std::string_view token, const std::string& audience);
+
+// The pod that a token claims to be bound to. Nothing is verified: use it only to choose a queue.
+std::optional<kube::ObjectKey> ClaimedPod(std::string_view token);
 
 // Which refusal an error of these functions is.
 Reason ReasonOfLogin(const Error& error);

@@ -1,0 +1,61 @@
+// The key service's routes for `kubectl rempart`: backup, restore, ledger export, and tenants' own records.
+// admin_protocol.h has the wire format. Kubernetes RBAC authorizes each call.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "operator/keys/ledger/ledger.h"
+#include "src/base/clock.h"
+#include "src/base/result.h"
+#include "src/http/service.h"
+#include "src/kube/api.h"
+
+namespace rempart::keys {
+
+struct AdminOptions {
+  std::string region;
+  std::string audience;  // the service's --audience; tokens must be for this plus "-admin"
+  std::string state_dir;
+  std::string token_label;
+  std::string token_folder;   // SoftHSM's directories.tokendir
+  bool embedded_hsm = false;  // false for a vendor's HSM: backup and restore are refused
+  int replica = 0;
+};
+
+// The references outlive the AdminApi. The functions are called from request threads, several at a time.
+struct AdminDeps {
+  kube::Api& api;
+  Clock& clock;
+  // Appends to the ledger, or counts a repeat. An error while the ledger is not open.
+  std::function<Status(LedgerEntry)> record;
+  // Runs the function while no key is being created, also if the HSM is not open.
+  std::function<void(const std::function<void()>&)> while_unchanged;
+  std::function<Result<bool>()> has_tenant_keys;  // an error while the HSM's keys are not listed
+  std::function<std::optional<WallTime>(const std::string& ns)> namespace_created;  // nothing: no such namespace
+  std::function<std::vector<int>()> replicas;                                       // ordinals; may be empty
+  std::function<void()> restart;  // asks the service to stop and start again; returns at once
+};
+
+// Owned by the application, and outlives the HTTPS server. Thread-safe.
+class AdminApi {
+ public:
+  AdminApi(AdminDeps deps, AdminOptions options);
+  ~AdminApi();
+  AdminApi(const AdminApi&) = delete;
+  AdminApi& operator=(const AdminApi&) = delete;
+
+  static bool Matches(std::string_view target);
+  http::ServiceReply Answer(const http::ServiceRequest& request, const std::stop_token& stop);
+
+ private:
+  class Routes;
+  std::unique_ptr<Routes> routes_;
+};
+
+}  // namespace rempart::keys

@@ -1,0 +1,25 @@
+// What the key service and `kubectl rempart` agree on.
+//
+// A call is `POST /v1/rempart/ROUTE`. Its body is a service account's token, a newline, a JSON object on one line, a
+// newline, and the payload if any. The token is not in a header because the API server's proxy drops Authorization.
+// An error is a metav1.Status, so that it reads like one of the API server.
+//
+//   route    parameters                               answer
+//   backup                                            the backup file
+//   restore  sha256, size, offset, force; a piece     {staged}
+//   files                                             {replica, replicas, files: [{path, size}]}
+//   file     path, offset                             up to kExportPiece bytes; none at the end
+//   uses     namespace, key, since, cursor            {replica, replicas, records, cursor?, prunedBefore?}
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace rempart::keys {
+
+inline constexpr std::string_view kAdminPrefix = "/v1/rempart/";
+inline constexpr std::string_view kAdminAudienceSuffix = "-admin";
+inline constexpr std::size_t kRestorePiece = 768 * 1024;  // bytes; a body of this size always finds room in the server
+inline constexpr std::size_t kExportPiece = 4 * 1024 * 1024;
+
+}  // namespace rempart::keys

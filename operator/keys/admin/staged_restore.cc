@@ -1,0 +1,141 @@
+#include "operator/keys/admin/staged_restore.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "operator/keys/admin/token_backup.h"
+#include "src/base/log.h"
+#include "src/base/read_file.h"
+#include "src/base/write_file.h"
+
+namespace rempart::keys {
+namespace {
+
+constexpr const char* kStagedBackup = "/restore.backup";
+
+Status RestoreStep(std::string_view doing, const std::string& path, const std::error_code& error) {
+  return error ? Fail(Error::Transient(fmt::format("{} {}: {}", doing, path, error.message()))) : Status();
+}
+
+// One flush of the file system: an fsync for each of thousands of objects would take minutes on some volumes.
+Status SyncVolume(const std::string& folder) {
+  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const std::error_code error(fd < 0 || ::syncfs(fd) != 0 ? errno : 0, std::generic_category());
+  if (fd >= 0) ::close(fd);
+  return RestoreStep("sync", folder, error);
+}
+
+Status RemoveTree(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  return RestoreStep("remove", path, error);
+}
+
+Status MoveTree(const std::string& from, const std::string& to) {
+  std::error_code error;
+  std::filesystem::rename(from, to, error);
+  return RestoreStep("move", from, error);
+}
+
+Status WriteTokenContent(const std::string& folder, const TokenContent& files) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  fs::create_directories(folder, error);
+  if (!error) fs::permissions(folder, fs::perms::owner_all, error);
+  if (error) return RestoreStep("create", folder, error);
+  for (const auto& [name, content] : files) {
+    const std::string path = fmt::format("{}/{}", folder, name);
+    std::ofstream file(path, std::ios::binary);
+    file << content;
+    file.close();
+    if (!file) return RestoreStep("write", path, {errno == 0 ? EIO : errno, std::generic_category()});
+    fs::permissions(path, fs::perms::owner_read | fs::perms::owner_write, error);
+    if (error) return RestoreStep("set the mode of", path, error);
+  }
+  return SyncVolume(folder);
+}
+
+// Done here and not when the backup is staged: only now is it certain that no further key is created.
+Status KeepReplacedToken(const std::string& state_dir, const std::string& token_folder, const std::string& name,
+                         const TokenBackup& restored) {
+  const std::string path = token_folder + "/" + name;
+  auto files = ReadTokenContent(path);
+  if (!files) return Fail(std::move(files).error());
+  if (*files == restored.files) return {};  // an attempt before a crash put it there
+  std::error_code error;
+  const auto changed = std::filesystem::last_write_time(path, error);
+  if (error) return RestoreStep("stat", path, error);
+  const std::string kept = fmt::format("{}/replaced-token-{}.backup", state_dir, TokenChecksum(*files).substr(0, 12));
+  const auto bytes = EncodeBackup({.region = restored.region,
+                                   .label = restored.label,
+                                   .created = std::chrono::file_clock::to_sys(changed),
+                                   .folder = name,
+                                   .files = *std::move(files)});
+  if (!bytes) return Fail(bytes.error());
+  if (Status written = WriteFile(kept, *bytes); !written) return written;
+  log::Info("the token that a restore replaces was kept", {{"file", kept}});
+  return {};
+}
+
+Status ReplaceToken(const std::string& state_dir, const std::string& token_folder, const TokenBackup& backup) {
+  // Two levels down, so that SoftHSM never takes a half-written folder for a token.
+  const std::string work = token_folder + "/.restore", fresh = work + "/new";
+  const std::string target = token_folder + "/" + backup.folder;
+  if (Status removed = RemoveTree(work); !removed) return removed;
+  auto replaced = FindTokenFolders(token_folder, backup.label);
+  if (!replaced) return Fail(std::move(replaced).error());
+  std::error_code ignored;
+  if (std::filesystem::exists(target, ignored) && std::ranges::find(*replaced, backup.folder) == replaced->end())
+    replaced->push_back(backup.folder);  // the same token, with a damaged description
+
+  if (Status written = WriteTokenContent(fresh, backup.files); !written) return written;
+  for (const std::string& name : *replaced) {
+    if (Status kept = KeepReplacedToken(state_dir, token_folder, name, backup); !kept) return kept;
+    if (Status moved = MoveTree(fmt::format("{}/{}", token_folder, name), fmt::format("{}/old-{}", work, name)); !moved)
+      return moved;
+  }
+  if (Status moved = MoveTree(fresh, target); !moved) return moved;
+  if (Status removed = RemoveTree(work); !removed) return removed;
+  return SyncVolume(token_folder);
+}
+
+Status ApplyBackup(const std::string& state_dir, const std::string& token_folder, const TokenBackup& backup) {
+  if (token_folder.empty()) return Fail(Error::Invalid("SoftHSM's configuration names no directories.tokendir"));
+  if (Status replaced = ReplaceToken(state_dir, token_folder, backup); !replaced) return replaced;
+  // A PIN that the replaced token refused may be the right one now.
+  if (Status removed = RemoveTree(state_dir + "/refused-pin"); !removed) return removed;
+  if (Status marked = WriteFile(state_dir + "/restored", FormatTime(backup.created) + "\n"); !marked) return marked;
+  // Durably: a restore that ran again later would drop the keys created in between.
+  if (Status removed = RemoveTree(state_dir + kStagedBackup); !removed) return removed;
+  return SyncVolume(state_dir);
+}
+
+}  // namespace
+
+Status StageRestore(const std::string& state_dir, std::string_view backup) {
+  return WriteFile(state_dir + kStagedBackup, backup);
+}
+
+Status ApplyStagedRestore(const std::string& state_dir, const std::string& token_folder) {
+  const std::string staged = state_dir + kStagedBackup;
+  const auto bytes = ReadFile(staged, kMaxBackupBytes);
+  if (!bytes) return bytes.error().kind == ErrorKind::kNotFound ? Status() : Fail(bytes.error());
+  const auto backup = DecodeBackup(*bytes);
+  if (!backup) return Fail(Error(backup.error()).While("restore " + staged + " (remove it to cancel the restore)"));
+  if (Status applied = ApplyBackup(state_dir, token_folder, *backup); !applied)
+    return Fail(std::move(applied).error().While("restore " + staged));
+  log::Info("the token was restored from a backup",
+            {{"created", FormatTime(backup->created)}, {"objects", CountTokenObjects(backup->files)}});
+  return {};
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,145 @@
+#include "operator/keys/admin/token_backup.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <system_error>
+#include <utility>
+
+#include "operator/keys/admin/folder_entries.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+#include "src/base/read_file.h"
+#include "src/crypto/base64.h"
+#include "src/crypto/digest.h"
+#include "src/zstd/zstd.h"
+
+namespace rempart::keys {
+namespace {
+
+constexpr const char* kBackupKind = "RempartKeyBackup";
+constexpr int kBackupVersion = 1;
+constexpr std::size_t kMaxBackupJson = 64 * 1024 * 1024;
+constexpr std::size_t kTokenLabelBytes = 32;  // PKCS#11 pads a label with spaces
+constexpr const char* kTokenDescription = "token.object";
+constexpr const char* kTokenDescriptionCopy = "token.object.good";  // see src/pkcs11/token_files.h
+
+bool DescribesToken(std::string_view description, std::string label) {
+  label.resize(kTokenLabelBytes, ' ');
+  // SoftHSM writes the length before the value, and 32 is a space: so "x-rempart" is never taken for "rempart".
+  return description.contains(' ' + label);
+}
+
+bool HoldsToken(const TokenContent& files, const std::string& label) {
+  return std::ranges::any_of(files, [&](const auto& file) {
+    return (file.first == kTokenDescription || file.first == kTokenDescriptionCopy) &&
+           DescribesToken(file.second, label);
+  });
+}
+
+std::unexpected<Error> BadBackup(const std::string& why) {
+  return Fail(Error::Invalid("this is not a usable backup: " + why));
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> FindTokenFolders(const std::string& token_folder, const std::string& label) {
+  auto names = FolderEntries(token_folder);
+  if (!names) return names;
+  std::erase_if(*names, [&](const std::string& name) {
+    for (const char* file : {kTokenDescription, kTokenDescriptionCopy}) {
+      const auto description = ReadFile(fmt::format("{}/{}/{}", token_folder, name, file), kMaxTokenBytes);
+      if (description && DescribesToken(*description, label)) return false;
+    }
+    return true;
+  });
+  return names;
+}
+
+Result<TokenContent> ReadTokenContent(const std::string& path) {
+  const auto names = FolderEntries(path);
+  if (!names) return Fail(names.error());
+  TokenContent files;
+  std::size_t bytes = 0;
+  for (const std::string& name : *names) {
+    const std::string file = fmt::format("{}/{}", path, name);
+    std::error_code ignored;
+    // SoftHSM creates an object's empty lock file again when it needs it.
+    if (name.ends_with(".lock") || !IsPlainName(name) || std::filesystem::is_directory(file, ignored)) continue;
+    auto content = ReadFile(file, kMaxTokenBytes);
+    if (!content && content.error().kind == ErrorKind::kNotFound) continue;  // destroyed meanwhile
+    if (!content) return Fail(std::move(content).error());
+    bytes += content->size();
+    files.emplace(name, *std::move(content));
+    if (bytes > kMaxTokenBytes || files.size() > kMaxTokenFiles) {
+      return Fail(Error::Invalid(fmt::format("the token in {} has more than {} MiB or {} files: use a volume snapshot",
+                                             path, kMaxTokenBytes >> 20U, kMaxTokenFiles)));
+    }
+  }
+  return files;
+}
+
+std::size_t CountTokenObjects(const TokenContent& files) {
+  return static_cast<std::size_t>(std::ranges::count_if(files, [](const auto& file) {
+    return file.first.ends_with(".object") && file.first != kTokenDescription && !file.second.empty();
+  }));
+}
+
+std::string TokenChecksum(const TokenContent& files) {
+  std::string list;  // as sha256sum prints it
+  for (const auto& [name, content] : files) list += fmt::format("{}  {}\n", crypto::Sha256Hex(content), name);
+  return crypto::Sha256Hex(list);
+}
+
+Result<std::string> EncodeBackup(const TokenBackup& backup) {
+  Json json = {{"kind", kBackupKind},
+               {"version", kBackupVersion},
+               {"region", backup.region},
+               {"token", backup.label},
+               {"created", FormatTime(backup.created)},
+               {"folder", backup.folder},
+               {"sha256", TokenChecksum(backup.files)},
+               {"files", Json::object()}};
+  Json& files = json["files"];
+  for (const auto& [name, content] : backup.files) files[name] = crypto::EncodeBase64(content);
+  auto bytes = zstd::Compress(json.dump(-1, ' ', false, Json::error_handler_t::replace));
+  if (bytes && bytes->size() > kMaxBackupBytes)
+    return Fail(
+        Error::Invalid(fmt::format("the backup is above {} MiB: use a volume snapshot", kMaxBackupBytes >> 20U)));
+  return bytes;
+}
+
+Result<TokenBackup> DecodeBackup(std::string_view bytes) {
+  const auto text = zstd::Decompress(bytes, kMaxBackupJson);
+  if (!text) return BadBackup(text.error().message);
+  // Few bytes of a list such as [0,0,…] take much memory when parsed. A backup has one comma for each member.
+  if (static_cast<std::size_t>(std::ranges::count(*text, ',')) > kMaxTokenFiles + 100)
+    return BadBackup("it has too many files");
+  const auto json = ParseJson(*text, {.max_bytes = kMaxBackupJson, .max_depth = 4, .unique_keys = true});
+  if (!json) return BadBackup(json.error().message);
+  if (MemberText(*json, "kind") != kBackupKind) return BadBackup("give a file that `kubectl rempart key backup` wrote");
+  if (ValueAt(*json, {"version"}) != kBackupVersion) return BadBackup("its version is not 1: use a newer Rempart");
+
+  TokenBackup backup{.region = MemberText(*json, "region"),
+                     .label = MemberText(*json, "token"),
+                     .folder = MemberText(*json, "folder")};
+  const auto created = ParseTime(MemberText(*json, "created"));
+  if (!created) return BadBackup("created is not a time");
+  backup.created = *created;
+  if (!IsPlainName(backup.folder)) return BadBackup("folder is not a plain name");
+  const Json& files = ValueAt(*json, {"files"});
+  if (!files.is_object()) return BadBackup("files is not an object");
+  for (const auto& [name, value] : files.items()) {
+    if (!IsPlainName(name)) return BadBackup("files has " + Printable(name, 100) + ", which is not a plain name");
+    auto content = crypto::DecodeBase64(TextOrEmpty(value));
+    if (!value.is_string() || !content) return BadBackup("the file " + name + " is not base64");
+    backup.files.emplace(name, *std::move(content));
+  }
+  if (TokenChecksum(backup.files) != MemberText(*json, "sha256")) return BadBackup("its checksum does not match");
+  if (!HoldsToken(backup.files, backup.label)) return BadBackup("it does not hold the token that it names");
+  return backup;
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,42 @@
+// The backup of a SoftHSM token: its files, in which SoftHSM has encrypted the keys under the PIN. The PIN is never
+// part of it. docs/keys-backup.md has the format. Any thread.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/base/clock.h"
+#include "src/base/result.h"
+
+namespace rempart::keys {
+
+inline constexpr std::size_t kMaxBackupBytes = 32 * 1024 * 1024;  // of the file
+inline constexpr std::size_t kMaxTokenBytes = 32 * 1024 * 1024;   // of the token's files together
+inline constexpr std::size_t kMaxTokenFiles = 100'000;
+
+using TokenContent = std::map<std::string, std::string>;  // by file name
+
+struct TokenBackup {
+  std::string region, label;
+  WallTime created{};
+  std::string folder;  // the token's own, in SoftHSM's directories.tokendir
+  TokenContent files;
+  bool operator==(const TokenBackup&) const = default;
+};
+
+// The names of the folders in `token_folder` that hold a token with this label.
+Result<std::vector<std::string>> FindTokenFolders(const std::string& token_folder, const std::string& label);
+// Errors: those of the disk; kInvalid above the limits.
+Result<TokenContent> ReadTokenContent(const std::string& path);
+// Keys, and the service's own objects.
+std::size_t CountTokenObjects(const TokenContent& files);
+
+std::string TokenChecksum(const TokenContent& files);  // SHA-256 in hex, of all names and contents
+Result<std::string> EncodeBackup(const TokenBackup& backup);
+// Checks the version, the checksum, the limits, and that no name leads out of its folder. Errors: kInvalid.
+Result<TokenBackup> DecodeBackup(std::string_view bytes);
+
+}  // namespace rempart::keys

@@ -17,6 +17,8 @@
 #include "operator/cli/explain_rule.h"
 #include "operator/cli/fix_command.h"
 #include "operator/cli/help.h"
+#include "operator/cli/keys/export_command.h"
+#include "operator/cli/keys/key_command.h"
 #include "operator/cli/ledger_command.h"
 #include "operator/cli/policies_command.h"
 #include "operator/cli/region_file.h"
@@ -145,7 +147,9 @@ int main(int argc, char** argv) {
   KeygenArguments keygen_arguments;
   AttestArguments attest_arguments;
   StatusArguments status_arguments;
+  KeyArguments key_arguments;
   LedgerArguments ledger_arguments;
+  ExportArguments export_arguments;
   ReleaseArguments release_arguments;
   ReportArguments report_arguments;
   CLI::App app("Looks at the sovereign regions of a cluster, judges manifests by them, attests nodes.",
@@ -155,8 +159,8 @@ int main(int argc, char** argv) {
   app.fallthrough();
   app.add_option("--kubeconfig", kubeconfig, "Path of a kubeconfig, as kubectl has it");
   app.add_option("--context", context, "Context of the kubeconfig; default its current one");
-  // As kubectl has them on every command; `check` has a -n of its own, and nothing else here is in a namespace.
-  app.add_option("-n,--namespace", ns, "Means something to `check` alone: all else is in no namespace");
+  // As kubectl has them on every command; `check`, `fix` and `key uses` also have a -n of their own.
+  app.add_option("-n,--namespace", ns, "Used by `check`, `fix` and `key uses`; the others ignore it");
   app.add_flag("-A,--all-namespaces", all_namespaces, "Means nothing: regions see all namespaces");
   auto* explain = app.add_subcommand("explain", "Says how the operator comes to a verdict");
   explain->require_subcommand(1);
@@ -180,7 +184,9 @@ int main(int argc, char** argv) {
   const auto* fix = AddFixCommand(app, fix_arguments);
   const auto* keygen = AddKeygenCommand(app, keygen_arguments);
   const auto* attest = AddAttestCommand(app, attest_arguments);
-  const auto* ledger = AddLedgerCommand(app, ledger_arguments);
+  const auto* key = AddKeyCommand(app, key_arguments);
+  auto* ledger = AddLedgerCommand(app, ledger_arguments);
+  const auto* ledger_export = AddExportCommand(*ledger, export_arguments);
   const auto* release = AddReleaseCommand(app, release_arguments);
   const auto* report = AddReportCommand(app, report_arguments);
   const auto* completion = AddCompletionCommand(app, shell);
@@ -193,9 +199,19 @@ int main(int argc, char** argv) {
   }
 
   if (keygen->parsed()) return RunKeygen(keygen_arguments);
-  if (ledger->parsed()) return Print(VerifyLedger(ledger_arguments, ReadStdin));
+  if (ledger->parsed() && !ledger_export->parsed()) return Print(VerifyLedger(ledger_arguments, ReadStdin));
   if (completion->parsed()) return Print({CompletionScript(shell), "", 0});
   Cluster cluster;
+  if (key->parsed() || ledger_export->parsed()) {
+    if (const auto connected = cluster.Connect(kubeconfig, context); !connected) return Complain(connected.error());
+    SystemClock clock;
+    const KeyCommandDeps deps{cluster.api(), clock};
+    if (ledger_export->parsed()) return Print(ExportLedger(export_arguments, deps));
+    if (key_arguments.ns.empty()) key_arguments.ns = ns;
+    if (key_arguments.ns.empty()) key_arguments.ns = cluster.default_namespace();
+    if (key_arguments.ns.empty()) key_arguments.ns = "default";
+    return Print(RunKeyCommand(key_arguments, deps));
+  }
   if (status->parsed()) {
     StatusWorld world;
     world.regions = [&](const std::string& name) -> Result<RegionObjects> {

@@ -1,0 +1,25 @@
+// `kubectl rempart ledger export`: copies each replica's ledgers and public keys into a folder. One thread.
+#pragma once
+
+#include <string>
+
+#include "operator/cli/command_result.h"
+#include "operator/cli/keys/key_service_client.h"
+
+namespace CLI {
+class App;
+}
+
+namespace rempart::cli {
+
+struct ExportArguments {
+  ServiceArguments service;
+  std::string folder;
+};
+// Adds `export` to the `ledger` subcommand, and returns it.
+CLI::App* AddExportCommand(CLI::App& ledger, ExportArguments& arguments);
+
+// Exit code 0: complete. 1: a replica is missing, or differs from the earlier export. 2: no replica was exported.
+CommandResult ExportLedger(const ExportArguments& arguments, const KeyCommandDeps& deps);
+
+}  // namespace rempart::cli

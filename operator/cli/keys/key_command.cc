@@ -1,0 +1,112 @@
+#include "operator/cli/keys/key_command.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <cstddef>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <string_view>
+#include <system_error>
+
+#include "operator/cli/keys/key_uses_command.h"
+#include "operator/keys/admin/admin_protocol.h"
+#include "operator/keys/admin/token_backup.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+#include "src/base/read_file.h"
+#include "src/base/write_file.h"
+#include "src/crypto/digest.h"
+
+namespace rempart::cli {
+namespace {
+
+std::string DescribeBackup(const keys::TokenBackup& backup) {
+  return fmt::format("region {}, token {}, {} objects, taken at {}", Printable(backup.region, 100),
+                     Printable(backup.label, 100), keys::CountTokenObjects(backup.files), FormatTime(backup.created));
+}
+
+CommandResult BackUpKeys(const KeyArguments& arguments, const KeyCommandDeps& deps) {
+  if (arguments.file == "-") return Unusable("--out: give a file; a backup is not written to standard output");
+  std::error_code ignored;
+  const auto existing = std::filesystem::status(arguments.file, ignored);
+  if (std::filesystem::exists(existing) && !std::filesystem::is_regular_file(existing))
+    return Unusable("--out: " + arguments.file + " is not a regular file");
+  if (std::filesystem::exists(existing) && !arguments.force)
+    return Unusable("--out: " + arguments.file + " exists: choose another name, or replace it with --force");
+  KeyServiceClient client(arguments.service, deps);
+  const auto bytes = client.Call(client.First(), "backup", Json::object());
+  if (!bytes) return Unusable(bytes.error().message);
+  const auto backup = keys::DecodeBackup(*bytes);
+  if (!backup) return Unusable("the key service's answer: " + backup.error().message);
+  if (const Status written = WriteFile(arguments.file, *bytes); !written) return Unusable(written.error().message);
+  return {
+      fmt::format("wrote {}: {}\nsha256:{}\nThe backup does not contain the PIN, and is useless without it. Store "
+                  "the PIN in another place.\n",
+                  arguments.file, DescribeBackup(*backup), crypto::Sha256Hex(*bytes))};
+}
+
+CommandResult RestoreKeys(const KeyArguments& arguments, const KeyCommandDeps& deps) {
+  const auto bytes = ReadFile(arguments.file, keys::kMaxBackupBytes);
+  if (!bytes) return Unusable(bytes.error().message);
+  const auto backup = keys::DecodeBackup(*bytes);
+  if (!backup) return Unusable(arguments.file + ": " + backup.error().message);
+  KeyServiceClient client(arguments.service, deps);
+  ReplicaEndpoint endpoint = client.First();
+  Json parameters = {{"sha256", crypto::Sha256Hex(*bytes)}, {"size", bytes->size()}, {"force", arguments.force}};
+  bool staged = false;
+  for (std::size_t offset = 0; offset < bytes->size(); offset += keys::kRestorePiece) {
+    parameters["offset"] = offset;
+    const auto answer =
+        client.CallJson(endpoint, "restore", parameters, std::string_view(*bytes).substr(offset, keys::kRestorePiece));
+    if (!answer) return Unusable(answer.error().message);
+    staged = ValueAt(*answer, {"staged"}) == true;
+  }
+  if (!staged) return Unusable("the key service did not confirm the restore: see its log");
+  return {fmt::format(
+      "restoring {}: {}\nThe key service restarts now and begins a new ledger. It becomes ready if its PIN is that of "
+      "the backup.\nA TenantKey that was created again waits for the region's spec.tenantKeys.returning: see its "
+      "Ready condition.\n",
+      arguments.file, DescribeBackup(*backup))};
+}
+
+}  // namespace
+
+CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments) {
+  auto* key = app.add_subcommand("key", "Backs up and restores tenants' keys, and shows who used one");
+  key->require_subcommand(1);
+  const auto add = [&](const char* name, const char* about) {
+    return key->add_subcommand(name, about)->callback([&arguments, name] { arguments.action = name; });
+  };
+  auto* backup = add("backup", "Writes the embedded SoftHSM's token to a file, without the PIN");
+  backup->add_option("--out", arguments.file, "File to write")->required();
+  backup->add_flag("--force", arguments.force, "Replace the file if it exists");
+
+  auto* restore = add("restore", "Replaces the embedded SoftHSM's token with a backup, and restarts the key service");
+  restore->footer("The key service needs the same region, token label and PIN as when the backup was taken.");
+  restore->add_option("FILE", arguments.file, "File that `key backup` wrote")->required();
+  restore->add_flag("--force", arguments.force, "Also if the token has tenants' keys");
+
+  auto* uses = add("uses", "Shows a TenantKey's records in the ledger (the audit log)");
+  uses->footer("Exit status: 0 complete, 1 a replica's records are missing, 2 no answer.");
+  uses->add_option("NAME", arguments.key, "The TenantKey")->required();
+  uses->add_option("-n,--namespace", arguments.ns, "Its namespace; default the context's");
+  uses->add_option("--since", arguments.since, "A duration like 30m or 48h, or a time like 2026-11-22T10:23:00Z")
+      ->capture_default_str();
+  uses->add_option("-o,--output", arguments.format, "table or json")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"table", "json"}));
+
+  for (auto* command : {backup, restore, uses}) AddServiceOptions(*command, arguments.service);
+  AddReplicaOption(*uses, arguments.service);
+  return key;
+}
+
+CommandResult RunKeyCommand(const KeyArguments& arguments, const KeyCommandDeps& deps) {
+  if (arguments.action == "uses") return ShowKeyUses(arguments, deps);
+  if (arguments.service.addresses.size() > 1)
+    return Unusable("--address: give one; the embedded SoftHSM has one replica");
+  return arguments.action == "restore" ? RestoreKeys(arguments, deps) : BackUpKeys(arguments, deps);
+}
+
+}  // namespace rempart::cli

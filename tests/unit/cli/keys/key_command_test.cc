@@ -1,0 +1,118 @@
+#include "operator/cli/keys/key_command.h"
+
+#include <gmock/gmock.h>
+
+#include <thread>
+
+#include "operator/keys/admin/admin_protocol.h"
+#include "operator/keys/admin/staged_restore.h"
+#include "src/crypto/digest.h"
+#include "tests/unit/cli/keys/installation.h"
+
+namespace rempart::cli::keys_test::key_test {
+
+using testing::HasSubstr;
+using namespace std::chrono_literals;
+
+TEST(KeyBackup, RestoresInAnotherInstallationInSeveralPieces) {
+  std::string noise;
+  while (noise.size() < 2 * keys::kRestorePiece) noise += crypto::Sha256(std::to_string(noise.size()));
+  const keys::TokenContent token{{"token.object", Description()}, {"a.object", noise}};
+  Installation first, second;
+  first.pods[0]->WriteToken("t1", token);
+  const kube::test::TempDir out;
+  const CommandResult taken = first.Run("key backup --out " + out / "backup");
+  ASSERT_EQ(taken.exit_code, 0) << taken.error;
+  EXPECT_THAT(taken.output, HasSubstr("region france, token rempart, 1 objects"));
+  EXPECT_EQ(std::filesystem::status(out / "backup").permissions(), std::filesystem::perms(0600));
+
+  Replica& pod = *second.pods[0];
+  pod.has_keys = true;
+  EXPECT_THAT(second.Run("key restore " + out / "backup").error, HasSubstr("--force"));
+  const CommandResult restored = second.Run("key restore --force " + out / "backup");
+  ASSERT_EQ(restored.exit_code, 0) << restored.error;
+  EXPECT_EQ(pod.restarts, 1);
+  ASSERT_TRUE(keys::ApplyStagedRestore(pod.state, pod.tokens));
+  EXPECT_TRUE(keys::ReadTokenContent(pod.tokens + "/t1").value() == token);
+}
+
+TEST(KeyBackup, KeepsAnExistingFileUnlessANewBackupIsForced) {
+  Installation cluster;
+  cluster.pods[0]->WriteToken("t1", {{"token.object", Description()}});
+  const kube::test::TempDir out;
+  const std::string file = out.Write("backup", "earlier");
+  EXPECT_THAT(cluster.Run("key backup --out " + file).error, HasSubstr("exists"));
+  const CommandResult denied = cluster.Run("key backup --force --service-account acme/default --out " + file);
+  EXPECT_EQ(denied.exit_code, 2);
+  EXPECT_THAT(denied.error, HasSubstr("acme/default may not get sovereignregions/backup"));
+  EXPECT_THAT(cluster.Run("key restore " + file).error, HasSubstr("not a usable backup"));
+  EXPECT_EQ(Content(file), "earlier");
+  EXPECT_EQ(cluster.Run("key backup --force --address https://0/ --out " + file).exit_code, 0);
+  EXPECT_TRUE(keys::DecodeBackup(Content(file)));
+}
+
+struct KeyUses : testing::Test {
+  KeyUses() {
+    cluster.pods[0]->WriteSegment(1, Record(1, now - 2h) + Record(2, now - 3s) + Record(3, now - 1s));
+    cluster.pods[1]->WriteSegment(1, Record(1, now - 2s) + Record(2, now, "other"));
+  }
+  Installation cluster{2};
+  const WallTime now = cluster.clock.Now();
+};
+
+TEST_F(KeyUses, MergesReplicasByTime) {
+  const CommandResult result = cluster.Run("key uses payments -n acme");
+  EXPECT_EQ(result.exit_code, 0) << result.error;
+  EXPECT_EQ(result.output,
+            "TIME                         EVENT  OPERATION  VERSION  COUNT  POD    SERVICEACCOUNT  REASON\n"
+            "2025-12-31T23:59:57.000000Z  use    encrypt    1        -      pod-2  -               -\n"
+            "2025-12-31T23:59:58.000000Z  use    encrypt    1        -      pod-1  -               -\n"
+            "2025-12-31T23:59:59.000000Z  use    encrypt    1        -      pod-3  -               -\n");
+  EXPECT_EQ(cluster.pods[0]->records.at(0).service_account, "default");
+  EXPECT_THAT(cluster.Run("key uses receipts -n acme").error, HasSubstr("No records of the key acme/receipts"));
+  EXPECT_THAT(cluster.Run("key uses payments -n acme --since yesterday").error, HasSubstr("--since"));
+  EXPECT_EQ(cluster.Run("key uses payments -n other --service-account acme/default").exit_code, 2);
+}
+
+TEST_F(KeyUses, FollowsPagesRenewsItsTokenAndTellsOfPruning) {
+  std::string text;
+  for (std::uint64_t i = 100; i < 5200; ++i) text += Record(i, now - 1min);
+  cluster.pods[1]->dir.Remove("state/ledger/" + keys::SegmentName(1));
+  cluster.pods[1]->WriteSegment(100, text);
+  cluster.before_call = [&](const std::string&) {
+    cluster.clock.Advance(3min);
+    return Status();
+  };
+  const CommandResult result = cluster.Run("key uses payments -n acme -o json --since 2025-01-01T00:00:00Z");
+  const Json json = Json::parse(result.output);
+  EXPECT_EQ(json.at("records").size(), 5103U);
+  EXPECT_EQ(json.at("complete"), false);
+  EXPECT_THAT(result.error, HasSubstr("records before 2025-12-31T23:59:00Z were pruned"));
+  EXPECT_EQ(cluster.tokens, 2);
+}
+
+TEST_F(KeyUses, NamesAMissingReplicaAlsoIfItIsTheFirst) {
+  EXPECT_THAT(cluster.Run("key uses payments -n acme --address https://0").error, HasSubstr("replica 1: no --address"));
+  EXPECT_EQ(cluster.Run("key uses payments -n acme --address https://1 --address https://0").exit_code, 0);
+  cluster.pods.erase(0);
+  const CommandResult result = cluster.Run("key uses payments -n acme");
+  EXPECT_EQ(result.exit_code, 1);
+  EXPECT_EQ(result.error, "error: replica 0: pod rempart-system/rempart-keys-0: not found\n");
+  EXPECT_THAT(result.output, HasSubstr("pod-1"));
+  EXPECT_EQ(cluster.Run("key uses payments -n acme --replica 1").exit_code, 0);
+}
+
+TEST_F(KeyUses, WaitsWhileTheServiceIsBusy) {
+  bool busy = true;
+  cluster.before_call = [&](const std::string&) -> Status {
+    if (!std::exchange(busy, false)) return {};
+    return Fail(kube::ErrorFromStatus(429, {{"Retry-After", "1"}}, "", now));
+  };
+  const std::jthread time([&] {
+    cluster.clock.AwaitWaiters(1);
+    cluster.clock.Advance(1s);
+  });
+  EXPECT_EQ(cluster.Run("key uses payments -n acme").exit_code, 0);
+}
+
+}  // namespace rempart::cli::keys_test::key_test

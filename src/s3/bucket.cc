@@ -1,0 +1,170 @@
+#include "src/s3/bucket.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <ranges>
+#include <utility>
+
+#include "src/base/printable.h"
+#include "src/crypto/digest.h"
+#include "src/s3/transfer.h"
+
+namespace rempart::s3 {
+namespace {
+
+constexpr std::size_t kMaxUrl = 512, kMaxKey = 512, kMaxRegion = 64;
+
+bool IsWord(std::string_view text) {
+  return !text.empty() && std::ranges::all_of(text, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.' ||
+           c == '_';
+  });
+}
+
+// libcurl 7.88 signs a path as it is written, so only paths that need no encoding or normalizing are accepted.
+bool IsPlainPath(std::string_view path) {
+  return !path.empty() && std::ranges::all_of(std::views::split(path, '/'), [](const auto& range) {
+    const std::string_view part(range.begin(), range.end());
+    return IsWord(part) && part != "." && part != "..";
+  });
+}
+
+bool IsHostAndPort(std::string_view text) {
+  if (const auto colon = text.rfind(':'); colon != text.npos && !text.ends_with(']')) {
+    std::uint16_t port = 0;
+    const auto [end, error] = std::from_chars(text.data() + colon + 1, text.data() + text.size(), port);
+    if (error != std::errc() || end != text.data() + text.size() || port == 0) return false;
+    text = text.substr(0, colon);
+  }
+  if (!text.starts_with('[')) return IsWord(text);
+  return text.size() > 2 && text.ends_with(']') &&
+         text.find_first_not_of("0123456789abcdefABCDEF:.", 1) == text.size() - 1;
+}
+
+std::string ElementOf(std::string_view xml, std::string_view name) {
+  const std::string open = fmt::format("<{}>", name);
+  const auto begin = xml.find(open);
+  if (begin == xml.npos) return "";
+  xml.remove_prefix(begin + open.size());
+  return Printable(xml.substr(0, xml.find('<')), 256);
+}
+
+Error ErrorOf(const Response& response) {
+  const int status = response.status;
+  Error error = Error::Invalid(fmt::format("status {}", status));
+  error.http_status = status;
+  error.reason = ElementOf(response.text, "Code");
+  if (!error.reason.empty()) error.message += fmt::format(" {}: {}", error.reason, ElementOf(response.text, "Message"));
+  if (status == 401 || status == 403) {
+    error.kind = ErrorKind::kDenied;
+    error.message += " (check the credentials, and that they allow s3:GetObject, s3:PutObject and s3:ListBucket)";
+  } else if (status == 404 && error.reason != "NoSuchBucket") {
+    error.kind = ErrorKind::kNotFound;
+  } else if (status == 412) {
+    error.kind = ErrorKind::kConflict;
+  } else if (status == 408 || status == 409 || status == 429 || status >= 500) {
+    error.kind = ErrorKind::kTransient;
+  } else if (status / 100 == 3) {
+    error.message += " (redirects are not followed: use the endpoint of the bucket's region)";
+  }
+  return error;
+}
+
+class CurlBucket final : public Bucket {
+ public:
+  explicit CurlBucket(BucketOptions options) : options_(std::move(options)) {}
+
+  Status Create(const std::string& key, const Content& content, std::stop_token stop) override {
+    const auto digests = DigestsOf(content);
+    if (!digests) return Fail(digests.error());
+    Request request = RequestFor(key, content, digests->sha256_hex);
+    request.upload = &content;
+    // Buckets with Object Lock require it.
+    if (!digests->md5_base64.empty()) request.headers.push_back("Content-MD5: " + digests->md5_base64);
+    request.headers.emplace_back("If-None-Match: *");
+    Status sent = Send(key, request, stop);
+    if (sent || sent.error().http_status != 501) return sent;
+    request.headers.pop_back();  // the server has no conditional writes
+    return Send(key, request, stop);
+  }
+
+  Result<bool> Compare(const std::string& key, const Content& content, std::stop_token stop) override {
+    std::uint64_t at = 0;
+    bool same = true;
+    std::optional<Error> unreadable;
+    std::string ours;
+    Request request = RequestFor(key, content, crypto::Sha256Hex(""));
+    request.download = [&](std::string_view theirs) {
+      same = theirs.size() <= content.size - at;
+      while (same && !theirs.empty()) {
+        ours.resize(theirs.size());
+        const auto read = content.read(at, ours.data(), ours.size());
+        if (!read) unreadable = read.error();
+        same = read && *read > 0 && theirs.starts_with(std::string_view(ours).substr(0, *read));
+        if (!same) break;
+        theirs.remove_prefix(*read);
+        at += *read;
+      }
+      return same;
+    };
+    if (Status sent = Send(key, request, stop); !sent) return Fail(std::move(sent).error());
+    if (unreadable) return Fail(*std::move(unreadable));
+    return same && at == content.size;
+  }
+
+ private:
+  // S3 requires the payload's hash as a header. libcurl 7.88 does not add it, but signs with it if it is given.
+  Request RequestFor(const std::string& key, const Content& content, const std::string& payload_sha256) const {
+    return {
+        .url = options_.url + "/" + key, .headers = {"x-amz-content-sha256: " + payload_sha256}, .size = content.size};
+  }
+
+  Status Send(const std::string& key, const Request& request, const std::stop_token& stop) const {
+    if (key.size() > kMaxKey || !IsPlainPath(key))
+      return Fail(Error::Invalid(fmt::format("the object key {} is not a plain path", Printable(key, 128))));
+    const auto response = Transfer(options_, request, stop);
+    if (response && response->status == 200) return {};
+    Error error = response ? ErrorOf(*response) : response.error();
+    return Fail(std::move(error).While((request.upload != nullptr ? "PUT " : "GET ") + request.url));
+  }
+
+  const BucketOptions options_;
+};
+
+}  // namespace
+
+Status CheckUrl(std::string_view url, bool allow_plain_http) {
+  // The URL is not repeated: it may contain a password.
+  const auto invalid = [] {
+    return Fail(Error::Invalid(fmt::format(
+        "expected https://HOST[:PORT]/BUCKET[/PREFIX], at most {} characters, with only letters, digits and -._ in "
+        "each part",
+        kMaxUrl)));
+  };
+  const bool plain = url.starts_with("http://");
+  if (url.size() > kMaxUrl || (!plain && !url.starts_with("https://"))) return invalid();
+  url.remove_prefix(url.find("//") + 2);
+  if (url.ends_with('/')) url.remove_suffix(1);
+  const auto slash = url.find('/');
+  if (slash == url.npos || !IsHostAndPort(url.substr(0, slash)) || !IsPlainPath(url.substr(slash + 1)))
+    return invalid();
+  if (plain && !allow_plain_http) return Fail(Error::Invalid("http:// is not encrypted: use https://"));
+  return {};
+}
+
+Status CheckRegion(std::string_view region) {
+  if (region.size() <= kMaxRegion && IsWord(region)) return {};
+  return Fail(Error::Invalid("expected the bucket's region, like eu-west-3"));
+}
+
+Result<std::unique_ptr<Bucket>> OpenBucket(BucketOptions options) {
+  if (Status url = CheckUrl(options.url, options.allow_plain_http); !url) return Fail(std::move(url).error());
+  if (Status region = CheckRegion(options.region); !region) return Fail(std::move(region).error());
+  if (options.url.ends_with('/')) options.url.pop_back();
+  return std::make_unique<CurlBucket>(std::move(options));
+}
+
+}  // namespace rempart::s3

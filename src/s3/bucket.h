@@ -1,0 +1,59 @@
+// Objects in an S3-compatible bucket: path-style requests, signed by libcurl (AWS Signature Version 4). Objects are
+// created and read, never replaced or deleted.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <string_view>
+
+#include "src/base/result.h"
+
+namespace rempart::s3 {
+
+// The bytes of an object. They are read more than once, and must not change.
+struct Content {
+  std::uint64_t size = 0;
+  std::function<Result<std::size_t>(std::uint64_t offset, char* to, std::size_t bytes)> read;  // 0 at the end
+};
+
+struct Digests {
+  std::string sha256_hex;
+  std::string md5_base64;  // empty where OpenSSL offers no MD5 (FIPS)
+};
+// Errors: those of `read`; kTransient if the content ends before its size.
+Result<Digests> DigestsOf(const Content& content);
+
+struct BucketOptions {
+  std::string url;              // https://HOST[:PORT]/BUCKET[/PREFIX]
+  std::string region;           // for the signature
+  std::string credentials_dir;  // with the files access-key-id and secret-access-key, read for each request
+  std::string ca_file;          // instead of the system's CA certificates
+  bool allow_plain_http = false;
+  std::chrono::seconds stall_time{30};  // to connect, and of a transfer below 1 KiB/s
+};
+
+// Thread-safe. A key is relative to the URL and has only letters, digits and "-._/". Errors of both calls: kTransient
+// (network, TLS, 408, 429, 5xx), kDenied (credentials), kInvalid, kCancelled (within about a second of the stop).
+class Bucket {
+ public:
+  virtual ~Bucket() = default;
+
+  // kConflict if the key exists, on servers that honour If-None-Match. Others overwrite, so Compare first.
+  virtual Status Create(const std::string& key, const Content& content, std::stop_token stop) = 0;
+  // Downloads the object: whether it has exactly these bytes. kNotFound if there is none.
+  virtual Result<bool> Compare(const std::string& key, const Content& content, std::stop_token stop) = 0;
+};
+
+// These return kInvalid, and say what is expected.
+Status CheckUrl(std::string_view url, bool allow_plain_http);
+Status CheckRegion(std::string_view region);
+
+// Connects to nothing and reads no file yet. Errors: those of CheckUrl and CheckRegion.
+Result<std::unique_ptr<Bucket>> OpenBucket(BucketOptions options);
+
+}  // namespace rempart::s3

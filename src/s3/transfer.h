@@ -1,0 +1,33 @@
+// One signed request through libcurl, which stays behind this header. Private to src/s3. Any thread may call it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/base/result.h"
+#include "src/s3/bucket.h"
+
+namespace rempart::s3 {
+
+struct Request {
+  std::string url;
+  std::vector<std::string> headers;  // "name: value"; libcurl signs them all
+  const Content* upload = nullptr;   // PUT with it, GET without
+  std::uint64_t size = 0;            // of the object, for the time limit
+  // Takes the body of a 200 answer. If it returns false, the transfer ends there, without an error.
+  std::function<bool(std::string_view)> download;
+};
+
+struct Response {
+  int status = 0;
+  std::string text;  // the first 4 KiB of a body that `download` did not take
+};
+
+// Errors: those of the credentials' files and of `upload`; kTransient without a whole answer; kCancelled.
+Result<Response> Transfer(const BucketOptions& options, const Request& request, const std::stop_token& stop);
+
+}  // namespace rempart::s3

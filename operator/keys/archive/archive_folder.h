@@ -1,0 +1,81 @@
+// The ledger's folder as the Archiver uses it. It is held open, so that one round of work stays in one folder even if
+// a new ledger takes its name meanwhile. One thread at a time. Errors name the file: kNotFound, kDenied, kTransient.
+#pragma once
+
+#include <sys/stat.h>
+
+#include <cstdint>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "operator/keys/archive/archive_plan.h"
+#include "src/base/result.h"
+#include "src/s3/bucket.h"
+#include "src/zstd/zstd.h"
+
+namespace rempart::keys {
+
+// Most of a record's entropy is hex digits. Short matches among them cost more than they save, and with few matches
+// Huffman coding gets close to four bits a digit. Lower levels miss the earlier records of a pod among hundreds.
+inline constexpr zstd::Tuning kSegmentTuning{.level = 9, .min_match = 7};
+
+// An open file or folder.
+class ArchiveFile {
+ public:
+  // `name` is relative to the descriptor `folder`; `path` is for errors.
+  static Result<ArchiveFile> Open(int folder, const std::string& name, std::string path, int flags);
+  ArchiveFile(ArchiveFile&& other) noexcept
+      : fd_(std::exchange(other.fd_, -1)), path_(std::move(other.path_)), opened_(other.opened_) {}
+  ArchiveFile& operator=(ArchiveFile&&) = delete;
+  ~ArchiveFile();
+
+  int fd() const { return fd_; }
+  const std::string& path() const { return path_; }
+  const struct stat& opened() const { return opened_; }  // as it was then
+
+  // Both are valid while this object stays where it is.
+  s3::Content content() const;
+  zstd::Read Reader(std::stop_token stop) const;
+
+ private:
+  ArchiveFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+
+  int fd_;
+  std::string path_;
+  struct stat opened_ {};
+};
+
+struct FolderListing {
+  std::vector<StoredSegment> segments;  // oldest first
+  std::uint64_t bytes = 0;              // of all files
+};
+
+class ArchiveFolder {
+ public:
+  static Result<ArchiveFolder> Open(const std::string& path);
+
+  std::uint64_t inode() const { return folder_.opened().st_ino; }
+  const std::string& path() const { return folder_.path(); }
+  Result<std::vector<std::string>> Names() const;
+  Result<FolderListing> List() const;
+  Result<ArchiveFile> OpenFile(const std::string& name) const;
+
+  // Replaces NAME by NAME.zst, which was read back and is on disk first. After a crash at any point, a second call
+  // finishes the work. Also kInvalid, if NAME.zst exists with other content: both stay. Also kCancelled.
+  Status Compress(const std::string& name, const std::stop_token& stop) const;
+  // Removes what a crash during Compress left.
+  void RemoveTemporary() const;
+  // Removes NAME, unless it has changed since it was opened as `file` (kConflict).
+  Status Remove(const std::string& name, const ArchiveFile& file) const;
+
+ private:
+  explicit ArchiveFolder(ArchiveFile folder) : folder_(std::move(folder)) {}
+  Status WriteCompressed(const ArchiveFile& plain, const std::string& name, const std::stop_token& stop) const;
+  Status Sync() const;
+
+  ArchiveFile folder_;
+};
+
+}  // namespace rempart::keys

@@ -1,0 +1,93 @@
+// Keeps the ledger (the audit log) from filling its volume: compresses closed segments, uploads them to a bucket, and
+// deletes local files only after it has compared them with the bucket. docs/ledger-archive.md describes it.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <thread>
+
+#include "operator/keys/archive/archive_plan.h"
+#include "operator/keys/ledger/ledger.h"
+#include "src/base/clock.h"
+#include "src/base/metrics.h"
+#include "src/base/result.h"
+#include "src/s3/bucket.h"
+
+namespace rempart::keys {
+
+class ArchiveFolder;
+
+struct ArchiverOptions {
+  std::string state_dir;  // has the folder ledger/ and the public keys
+  std::string region;
+  int replica = 0;
+  CompressMode compress = CompressMode::kAuto;
+  Duration keep = std::chrono::hours(24);                           // of a local file after its last record
+  std::shared_ptr<s3::Bucket> bucket;                               // may be null
+  std::function<Result<std::string>()> new_id;                      // 16 random hex digits
+  std::function<Result<VolumeSpace>(const std::string&)> space_of;  // MeasureVolume; called from two threads
+};
+
+Result<VolumeSpace> MeasureVolume(const std::string& path);
+
+// Owned by the key service's main, which creates it before it opens the ledger. low_on_space() is for any thread; the
+// other functions are for one thread at a time.
+class Archiver {
+ public:
+  Archiver(ArchiverOptions options, Clock& clock, Metrics& metrics);
+
+  // A full volume keeps the ledger from opening. So until Run is called, a thread uploads and prunes the segments
+  // that were compressed earlier, if space is short.
+  void StartWithoutLedger();
+  // Works until it is stopped. The calling thread measures the volume; a thread of low priority does the rest.
+  void Run(Ledger& ledger, std::stop_token stop);
+  // One round of Run: compresses, uploads and prunes at most one segment each. True if anything was done.
+  // `anchored` is Ledger::anchored(), or nothing while the ledger is not open.
+  bool Step(std::optional<std::uint64_t> anchored, const std::stop_token& stop);
+
+  // See IsLowOnSpace. At most a second old, also while an upload hangs.
+  bool low_on_space() const { return low_on_space_.load(); }
+
+ private:
+  // When a kind of work is tried again after it failed.
+  struct Retry {
+    const char* failure;  // for the log
+    MonoTime at;
+    Duration delay{};
+  };
+
+  void Work(const Ledger* ledger, const std::stop_token& stop);
+  VolumeSpace Measure();
+  void PublishLag();
+  Status Identify(const ArchiveFolder& folder, bool ledger_is_open);
+  bool Attempt(Retry& retry, const std::function<Status()>& work);
+  Status Compress(const ArchiveFolder& folder, const std::string& name, const std::stop_token& stop);
+  Status Archive(const ArchiveFolder& folder, const std::string& name, bool prune, const std::stop_token& stop);
+
+  const ArchiverOptions options_;
+  Clock& clock_;
+  const Gauge free_bytes_, size_bytes_, lag_seconds_, unarchived_;
+  const Counter failures_;
+  std::atomic<bool> low_on_space_{false};
+  std::atomic<WallTime> oldest_unarchived_{WallTime::max()};
+
+  // Of the thread that calls Step.
+  std::optional<std::uint64_t> found_ledger_;  // inode of a folder that had segments before the ledger was opened
+  std::string id_;                             // empty until the folder has one
+  bool compress_ = false;
+  ArchiveProgress progress_;
+  Retry scan_retry_{"cannot read the ledger's folder"};
+  Retry id_retry_{"cannot store the ledger's id; segments are not compressed or archived until then"};
+  Retry compress_retry_{"cannot compress a ledger segment"};
+  Retry bucket_retry_{"cannot archive a ledger segment; it stays on the volume"};
+
+  std::jthread without_ledger_;  // last: it uses all the others
+};
+
+}  // namespace rempart::keys

@@ -1,0 +1,109 @@
+// What the Archiver's tests share: a state folder, a bucket in memory, and a volume whose free space the test sets.
+#pragma once
+
+#include <fcntl.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <array>
+#include <atomic>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "operator/keys/archive/archiver.h"
+#include "operator/keys/ledger/ledger_folder.h"
+#include "src/base/read_file.h"
+#include "tests/unit/kube/temp_dir.h"
+
+namespace rempart::keys::archive_test {
+
+inline constexpr std::uint64_t kAllAnchored = 1'000'000;
+
+class MemoryBucket final : public s3::Bucket {
+ public:
+  Status Create(const std::string& key, const s3::Content& content, std::stop_token) override {
+    if (!objects.emplace(key, corrupts ? "garbage" : BytesOf(content)).second) return Fail(Error::Conflict("exists"));
+    return {};
+  }
+  Result<bool> Compare(const std::string& key, const s3::Content& content, std::stop_token stop) override {
+    if (on_compare) on_compare(key, stop);
+    if (down) return Fail(Error::Transient("connection refused"));
+    if (!objects.contains(key)) return Fail(Error::NotFound("no such key"));
+    return objects.at(key) == BytesOf(content);
+  }
+
+  std::map<std::string, std::string> objects;
+  bool down = false, corrupts = false;
+  std::function<void(const std::string&, const std::stop_token&)> on_compare;
+
+ private:
+  static std::string BytesOf(const s3::Content& content) {
+    std::string bytes(content.size, '\0');
+    EXPECT_EQ(content.read(0, bytes.data(), bytes.size()), bytes.size());
+    return bytes;
+  }
+};
+
+inline std::string Plain(std::uint64_t first) { return SegmentName(first); }
+inline std::string Packed(std::uint64_t first) { return SegmentName(first) + ".zst"; }
+
+class ArchiveFixture : public testing::Test {
+ protected:
+  // As a new process does, before it opens the ledger.
+  void Start(std::shared_ptr<s3::Bucket> bucket = nullptr, CompressMode mode = CompressMode::kAuto) {
+    archiver_.emplace(ArchiverOptions{.state_dir = dir_.path(),
+                                      .region = "france",
+                                      .replica = 1,
+                                      .compress = mode,
+                                      .bucket = std::move(bucket),
+                                      .new_id = [this]() -> Result<std::string> { return std::string(16, next_id_++); },
+                                      .space_of = [this](const std::string&) -> Result<VolumeSpace> {
+                                        return VolumeSpace{free_percent_ * 1000, 100'000};
+                                      }},
+                      clock_, metrics_);
+  }
+  // Until nothing is left to do at this time.
+  void Settle(std::optional<std::uint64_t> anchored = kAllAnchored) {
+    for (int round = 0; archiver_->Step(anchored, {}); ++round) ASSERT_LT(round, 100);
+  }
+
+  // Last written now.
+  void Write(const std::string& name, const std::string& content) {
+    const timespec now{.tv_sec = std::chrono::floor<std::chrono::seconds>(clock_.Now()).time_since_epoch().count()};
+    const std::array times{now, now};
+    ASSERT_EQ(::utimensat(AT_FDCWD, dir_.Write("ledger/" + name, content).c_str(), times.data(), 0), 0);
+  }
+  void WriteSegments() {
+    for (const int first : {1, 11, 21}) Write(Plain(first), "records from " + std::to_string(first) + "\n");
+    dir_.Write("ledger-0123.pub.pem", "key");
+    dir_.Write("ledger.pub.pem", "key");
+    dir_.Write("refused-pin", "private");
+  }
+  std::string Read(const std::string& name) { return ReadFile(dir_ / ("ledger/" + name), 1 << 30).value_or("missing"); }
+  std::set<std::string> Files() {
+    std::set<std::string> names;
+    for (const auto& entry : std::filesystem::directory_iterator(dir_ / "ledger"))
+      names.insert(entry.path().filename());
+    names.erase(".ledger");
+    return names;
+  }
+  static std::string Object(const std::string& name) { return "france/aaaaaaaaaaaaaaaa/replica-1/ledger/" + name; }
+  double GaugeOf(const std::string& name) { return metrics_.GetGauge("rempart_ledger_" + name, "").Value(); }
+  double Failures() { return metrics_.GetCounter("rempart_ledger_archive_failures_total", "").Value(); }
+
+  const kube::test::TempDir dir_;
+  SimClock clock_;
+  Metrics metrics_;
+  char next_id_ = 'a';
+  std::atomic<std::uint64_t> free_percent_ = 90;
+  const std::shared_ptr<MemoryBucket> bucket_ = std::make_shared<MemoryBucket>();
+  std::optional<Archiver> archiver_;
+};
+
+}  // namespace rempart::keys::archive_test

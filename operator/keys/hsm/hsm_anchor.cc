@@ -1,0 +1,98 @@
+#include "operator/keys/hsm/hsm_anchor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "operator/keys/ledger/ledger_line.h"
+#include "src/crypto/digest.h"
+
+namespace rempart::keys {
+namespace {
+
+constexpr std::string_view kStagedMarker = "staged-";
+
+bool TakeLabelText(std::string_view& rest, std::string_view text) {
+  if (!rest.starts_with(text)) return false;
+  rest.remove_prefix(text.size());
+  return true;
+}
+
+bool TakeLabelNumber(std::string_view& rest, std::uint64_t& number) {
+  const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), number);
+  rest.remove_prefix(static_cast<std::size_t>(end - rest.data()));
+  return error == std::errc();
+}
+
+}  // namespace
+
+HsmAnchor::HsmAnchor(pkcs11::Token& token, const std::string& region, int replica)
+    : token_(token), prefix_(fmt::format("rempart-anchor/{}/{}/", region, replica)) {}
+
+Result<std::optional<Anchor>> HsmAnchor::Load() {
+  if (auto found = FindMarkers(); !found) return Fail(std::move(found).error());
+  return markers_.empty() ? std::nullopt : std::optional(markers_.back().anchor);
+}
+
+Status HsmAnchor::Save(const Anchor& anchor) {
+  if (auto found = FindMarkers(); !found) return found;
+  if (!markers_.empty()) {
+    const Anchor& saved = markers_.back().anchor;
+    if (saved.closed == anchor.closed && ToText(saved.head) == ToText(anchor.head)) return {};
+  }
+  const std::uint64_t sequence = markers_.empty() ? 1 : markers_.back().sequence + 1;
+  std::string label =
+      fmt::format("{}{}/{}/{}", prefix_, sequence, anchor.closed ? "closed" : "open", ToText(anchor.head));
+  known_ = false;  // a call that fails may have had its effect
+  const bool reuse = markers_.size() >= 2;
+  const Result<std::string> from = reuse ? Result<std::string>(markers_.front().label) : StageMarker();
+  if (!from) return Fail(from.error());
+  if (auto renamed = token_.Rename(*from, label); !renamed) return renamed;
+  if (reuse) markers_.erase(markers_.begin());
+  markers_.push_back({sequence, anchor, std::move(label)});
+  known_ = true;
+  return {};
+}
+
+Status HsmAnchor::FindMarkers() {
+  if (known_) return {};
+  const auto labels = token_.List(prefix_);
+  if (!labels) return Fail(labels.error());
+  markers_.clear();
+  for (const std::string& label : *labels) {
+    if (auto marker = ReadMarker(label)) {
+      markers_.push_back(*std::move(marker));
+    } else if (std::string_view(label).substr(prefix_.size()).starts_with(kStagedMarker)) {
+      (void)token_.Destroy(label);  // left by a crash, perhaps half created; harmless if it stays
+    }
+  }
+  std::ranges::sort(markers_, {}, &Marker::sequence);
+  known_ = true;
+  return {};
+}
+
+std::optional<HsmAnchor::Marker> HsmAnchor::ReadMarker(const std::string& label) const {
+  std::string_view rest = std::string_view(label).substr(prefix_.size());
+  Marker marker{.label = label};
+  if (!TakeLabelNumber(rest, marker.sequence)) return std::nullopt;
+  marker.anchor.closed = TakeLabelText(rest, "/closed/");
+  if (!marker.anchor.closed && !TakeLabelText(rest, "/open/")) return std::nullopt;
+  if (!TakeLabelNumber(rest, marker.anchor.head.number) || !TakeLabelText(rest, ":") || !IsLedgerHash(rest))
+    return std::nullopt;
+  marker.anchor.head.hash = rest;
+  return marker;
+}
+
+Result<std::string> HsmAnchor::StageMarker() {
+  const auto random = token_.RandomBytes(16);
+  if (!random) return Fail(random.error());
+  std::string label = fmt::format("{}{}{}", prefix_, kStagedMarker, crypto::Sha256Hex(*random).substr(0, 32));
+  if (auto staged = token_.Stage(label, pkcs11::KeyType::kAes256); !staged) return Fail(std::move(staged).error());
+  return label;
+}
+
+}  // namespace rempart::keys

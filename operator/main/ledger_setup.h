@@ -1,0 +1,37 @@
+// The key service's ledger: its flags, its signing key and its anchor in the HSM. Called by the thread that starts and
+// maintains the service.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "operator/keys/ledger/ledger.h"
+#include "src/base/clock.h"
+#include "src/base/metrics.h"
+#include "src/base/result.h"
+#include "src/pkcs11/token.h"
+
+namespace CLI {
+class App;
+}
+
+namespace rempart {
+
+struct LedgerFlags {
+  std::vector<std::string> new_ledger;  // NUMBER:HASH of refused ledgers that may be set aside
+  std::size_t segment_bytes = std::size_t{64} * 1024 * 1024;
+};
+void AddLedgerFlags(CLI::App& app, LedgerFlags& flags);
+
+// Creates the replica's signing key if there is none, writes its public key into `state_dir`, opens STATE/ledger and
+// records the start. May be called again after an error. The token, clock and metrics must outlive the ledger.
+Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags, const std::string& state_dir,
+                                                        const std::string& region, int replica, pkcs11::Token& token,
+                                                        Clock& clock, Metrics& metrics);
+
+// The ordinals of the region's ledger keys in the HSM, ascending. Searches the HSM: not for each request.
+Result<std::vector<int>> ListReplicas(pkcs11::Token& token, const std::string& region);
+
+}  // namespace rempart

@@ -220,7 +220,7 @@ void Crew::Lose(const Error& why) {
   state_ = State::kAway;
   next_try_ = clock_.Mono() + Pause(++failed_);
   why_ = Error::Transient("the HSM was lost, and is tried again soon: " + why.message);
-  log::Warn("the HSM was lost: a new link to it is opened", {{"token", options_.label}, {"error", why}});
+  log::Warn("reconnecting to the HSM", {{"token", options_.label}, {"error", why}});
 }
 
 void Crew::OpenLink(Lock& lock) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "src/base/printable.h"
@@ -25,6 +26,26 @@ Template OnToken() {
 }
 
 bool IsKey(const std::string& kind) { return ToNumber(kind) == CKO_SECRET_KEY || ToNumber(kind) == CKO_PRIVATE_KEY; }
+
+// `listed` is the public key with that label, if one is known.
+Answer<CK_OBJECT_HANDLE> FindPublicKey(const Session& s, const std::string& label, const std::string& id,
+                                       CK_OBJECT_HANDLE listed) {
+  if (listed != CK_INVALID_HANDLE && !id.empty()) {
+    if (const auto read = ReadAttributes(s, listed, {CKA_ID}); read && read->front() == id) return listed;
+  }
+  Template wanted = OnToken();
+  wanted.Add(CKA_CLASS, CKO_PUBLIC_KEY);
+  if (id.empty()) {
+    wanted.Add(CKA_LABEL, label);
+  } else {
+    wanted.Add(CKA_ID, id);
+  }
+  const auto found = FindObjects(s, std::move(wanted), 2);
+  if (!found) return std::unexpected(found.error());
+  if (found->size() == 1) return found->front();
+  return Decline(Error::Transient("the HSM has " + std::string(found->empty() ? "no" : "more than one") +
+                                  " public key for " + Quoted(label)));
+}
 
 }  // namespace
 
@@ -50,43 +71,38 @@ Answer<KeyPtr> KeyTable::Get(Lane& lane, const std::string& label) {
 }
 
 Answer<KeyPtr> KeyTable::Find(Lane& lane, const std::string& label) {
-  std::vector<CK_OBJECT_HANDLE> objects;
   {
     const std::scoped_lock lock(mutex_);
     if (const auto known = keys_.find(label); known != keys_.end()) return known->second;
-    if (const auto listed = listed_.find(label); listed != listed_.end()) objects.push_back(listed->second);
   }
-  if (objects.empty()) {
-    const auto s = lane.session();
-    if (!s) return std::unexpected(s.error());
-    // One search for all kinds of objects: SoftHSM opens each object's file, whatever is asked for.
-    Template wanted = OnToken();
-    wanted.Add(CKA_LABEL, label);
-    auto found = FindObjects(*s, std::move(wanted), 16);
-    if (!found) return std::unexpected(found.error());
-    objects = *std::move(found);
-  }
-  auto loaded = Load(lane, label, objects);
+  const auto s = lane.session();
+  if (!s) return std::unexpected(s.error());
+  const auto objects = ObjectsWithLabel(*s, label);
+  if (!objects) return std::unexpected(objects.error());
+  auto loaded = Load(lane, label, *objects);
   if (!loaded) return loaded;
+  // An earlier process, or a Rename that failed, may have left it unsynced.
+  if (Status synced = sync_.Sync(); !synced) return Decline(std::move(synced).error());
   const std::scoped_lock lock(mutex_);
   keys_.emplace(label, *loaded);
-  listed_.erase(label);
   return loaded;
 }
 
-Answer<void> KeyTable::Make(Lane& lane, const std::string& label, KeyType type) {
-  const std::scoped_lock changing(changing_);
-  const auto there = Find(lane, label);
-  const ErrorKind kind = there ? ErrorKind::kConflict : there.error().error.kind;
-  if (kind == ErrorKind::kConflict || kind == ErrorKind::kInvalid) {
-    return Decline(Error::Conflict("the HSM has a key " + Quoted(label) + " already"));
+Answer<std::vector<CK_OBJECT_HANDLE>> KeyTable::ObjectsWithLabel(const Session& s, const std::string& label) {
+  KeyPair pair;
+  {
+    const std::scoped_lock lock(mutex_);
+    if (const auto listed = listed_.find(label); listed != listed_.end()) pair = listed->second;
   }
-  if (kind != ErrorKind::kNotFound) return std::unexpected(there.error());
-  const auto s = lane.session();
-  if (!s) return std::unexpected(s.error());
-  const auto made = MakeKey(*s, label, type, true);
-  if (!made) return std::unexpected(made.error());
-  return {};
+  // Another process may have renamed or destroyed it since.
+  if (pair.secret != CK_INVALID_HANDLE) {
+    if (const auto read = ReadAttributes(s, pair.secret, {CKA_LABEL}); read && read->front() == label)
+      return pair.open == CK_INVALID_HANDLE ? std::vector{pair.secret} : std::vector{pair.secret, pair.open};
+  }
+  // One search for all kinds of objects: SoftHSM opens each object's file, whatever is asked for.
+  Template wanted = OnToken();
+  wanted.Add(CKA_LABEL, label);
+  return FindObjects(s, std::move(wanted), 16);
 }
 
 Answer<KeyPtr> KeyTable::Load(Lane& lane, const std::string& label, const std::vector<CK_OBJECT_HANDLE>& objects) {
@@ -123,22 +139,38 @@ Answer<KeyPtr> KeyTable::Load(Lane& lane, const std::string& label, const std::v
 }
 
 Answer<std::vector<std::string>> KeyTable::List(Lane& lane, const std::string& prefix) {
-  const std::scoped_lock changing(changing_);
   const auto s = lane.session();
   if (!s) return std::unexpected(s.error());
+  std::unique_lock changing(changing_);
   const auto objects = FindObjects(*s, OnToken(), kMaxObjects);
+  changing.unlock();
   if (!objects) return std::unexpected(objects.error());
-  std::multimap<std::string, CK_OBJECT_HANDLE> found;
+  std::map<std::string, KeyPair, std::less<>> found;
+  std::set<std::string> twice;
   for (const CK_OBJECT_HANDLE object : *objects) {
-    auto read = ReadAttributes(*s, object, {CKA_CLASS, CKA_LABEL});
+    changing.lock();  // for each object: a key's first use waits for it, too
+    const auto read = ReadAttributes(*s, object, {CKA_CLASS, CKA_LABEL});
+    changing.unlock();
+    if (!read && read.error().value == CKR_OBJECT_HANDLE_INVALID) continue;  // destroyed since the search
     if (!read) return std::unexpected(read.error());
-    if (IsKey(read->at(0)) && read->at(1).starts_with(prefix)) found.emplace(std::move(read->at(1)), object);
+    const std::string& label = read->at(1);
+    if (!label.starts_with(prefix)) continue;
+    if (ToNumber(read->at(0)) == CKO_PUBLIC_KEY) found[label].open = object;
+    if (IsKey(read->at(0)) && std::exchange(found[label].secret, object) != CK_INVALID_HANDLE) twice.insert(label);
   }
+  std::erase_if(found, [](const auto& one) { return one.second.secret == CK_INVALID_HANDLE; });
   std::vector<std::string> labels;
+  labels.reserve(found.size());
   const std::scoped_lock lock(mutex_);
-  for (auto same = found.begin(); same != found.end(); same = found.upper_bound(same->first)) {
-    labels.push_back(same->first);
-    if (found.count(same->first) == 1 && !keys_.contains(same->first)) listed_[same->first] = same->second;
+  const auto is_gone = [&](const auto& one) { return one.first.starts_with(prefix) && !found.contains(one.first); };
+  std::erase_if(keys_, is_gone);
+  std::erase_if(listed_, is_gone);
+  for (const auto& [label, pair] : found) {
+    labels.push_back(label);
+    if (twice.contains(label))
+      listed_.erase(label);
+    else
+      listed_[label] = pair;
   }
   return labels;
 }
@@ -149,26 +181,19 @@ Answer<std::string> KeyTable::PublicKey(Lane& lane, const std::string& label) {
   if ((*key)->type != KeyType::kEcP256) {
     return Decline(Error::Invalid("the HSM's key " + Quoted(label) + " has no public key"));
   }
+  CK_OBJECT_HANDLE listed = CK_INVALID_HANDLE;
   {
     const std::scoped_lock lock(mutex_);
     if (const auto known = public_keys_.find(label); known != public_keys_.end()) return known->second;
+    if (const auto it = listed_.find(label); it != listed_.end()) listed = it->second.open;
   }
   const auto s = lane.session();
   if (!s) return std::unexpected(s.error());
-  Template wanted = OnToken();
-  wanted.Add(CKA_CLASS, CKO_PUBLIC_KEY);
-  if ((*key)->id.empty()) {
-    wanted.Add(CKA_LABEL, label);
-  } else {
-    wanted.Add(CKA_ID, (*key)->id);
-  }
-  const auto found = FindObjects(*s, std::move(wanted), 2);
-  if (!found) return std::unexpected(found.error());
-  if (found->size() != 1) {
-    return Decline(Error::Transient("the HSM has " + std::string(found->empty() ? "no" : "more than one") +
-                                    " public key for " + Quoted(label)));
-  }
-  const auto point = ReadAttributes(*s, found->front(), {CKA_EC_POINT});
+  std::unique_lock changing(changing_);
+  const auto object = FindPublicKey(*s, label, (*key)->id, listed);
+  changing.unlock();
+  if (!object) return std::unexpected(object.error());
+  const auto point = ReadAttributes(*s, *object, {CKA_EC_POINT});
   if (!point) return std::unexpected(point.error());
   auto der = ToPublicKey(point->front());
   if (!der) return der;

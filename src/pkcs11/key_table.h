@@ -16,6 +16,8 @@
 #include "src/pkcs11/answer.h"
 #include "src/pkcs11/lane.h"
 #include "src/pkcs11/token.h"
+#include "src/pkcs11/token_files.h"
+#include "src/pkcs11/token_sync.h"
 
 namespace rempart::pkcs11 {
 
@@ -31,13 +33,16 @@ using KeyPtr = std::shared_ptr<const Key>;
 // Thread-safe; each call brings the lane that it may use.
 class KeyTable {
  public:
-  explicit KeyTable(const Clock& clock) : clock_(clock) {}
+  explicit KeyTable(const Clock& clock) : clock_(clock), sync_(TokenFiles().folder()) {}
 
   // kNotFound; kConflict where several keys have that label; kInvalid for a key that may not be used: one that can be
   // read out, or is of another kind.
   Answer<KeyPtr> Get(Lane& lane, const std::string& label);
-  // kConflict where there is one of that label.
+  // See Token. They are in key_changes.cc.
   Answer<void> Make(Lane& lane, const std::string& label, KeyType type);
+  Answer<void> Stage(Lane& lane, const std::string& label, KeyType type);
+  Answer<void> Rename(Lane& lane, const std::string& from, const std::string& to);
+  Answer<void> Destroy(Lane& lane, const std::string& label);
   // All labels, sorted. What it finds need not be searched for again.
   Answer<std::vector<std::string>> List(Lane& lane, const std::string& prefix);
   // DER SubjectPublicKeyInfo of a kEcP256 key.
@@ -46,16 +51,23 @@ class KeyTable {
   void Clear();  // with a new link all handles are new
 
  private:
+  // All of these are called with changing_ held.
   Answer<KeyPtr> Find(Lane& lane, const std::string& label);
   Answer<KeyPtr> Load(Lane& lane, const std::string& label, const std::vector<CK_OBJECT_HANDLE>& objects);
+  Answer<std::vector<CK_OBJECT_HANDLE>> ObjectsWithLabel(const Session& session, const std::string& label);
+  Answer<KeyPair> Locate(const Session& session, const std::string& label);
+  Answer<void> Create(Lane& lane, const std::string& label, KeyType type);
+  Answer<void> Relabel(Lane& lane, const std::string& from, const std::string& to);
+  void Forget(const std::string& label);
 
   const Clock& clock_;
   // One at a time searches, copies and makes keys: while SoftHSM copies or makes one, a search finds it half done.
   std::mutex changing_;
+  TokenSync sync_;    // guarded by changing_
   std::mutex mutex_;  // of what follows; never held while the module is at work
   std::map<std::string, KeyPtr, std::less<>> keys_;
   std::map<std::string, std::string, std::less<>> public_keys_;
-  std::map<std::string, CK_OBJECT_HANDLE, std::less<>> listed_;  // seen by List, not used yet
+  std::map<std::string, KeyPair, std::less<>> listed_;  // seen by List, or created here: spares a search
 };
 
 }  // namespace rempart::pkcs11

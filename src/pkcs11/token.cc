@@ -141,6 +141,11 @@ Answer<std::string> OpenWith(Engine& engine, Lane& lane, CK_OBJECT_HANDLE key, s
   return Decline(NotOurs());
 }
 
+Status CheckLabel(const std::string& label) {
+  if (!label.empty() && label.size() <= kMaxAttribute) return {};
+  return Fail(Error::Invalid("a key's label has 1 to " + std::to_string(kMaxAttribute) + " bytes"));
+}
+
 class ModuleToken final : public Token {
  public:
   explicit ModuleToken(std::shared_ptr<Engine> engine) : engine_(std::move(engine)) {}
@@ -149,12 +154,33 @@ class ModuleToken final : public Token {
   ModuleToken& operator=(const ModuleToken&) = delete;
 
   Status Make(const std::string& label, KeyType type) override {
-    if (label.empty() || label.size() > kMaxAttribute) {
-      return Fail(Error::Invalid("a key's label has 1 to " + std::to_string(kMaxAttribute) + " bytes"));
-    }
+    if (Status fits = CheckLabel(label); !fits) return fits;
     // Not done again by itself: the key may have been made before the HSM was lost.
     return Ask<void>([&engine = *engine_, label, type](Lane& lane) { return engine.keys.Make(lane, label, type); },
                      false);
+  }
+
+  Status Stage(const std::string& label, KeyType type) override {
+    if (Status fits = CheckLabel(label); !fits) return fits;
+    return Ask<void>([&engine = *engine_, label, type](Lane& lane) { return engine.keys.Stage(lane, label, type); },
+                     false);
+  }
+
+  Status Rename(const std::string& from, const std::string& to) override {
+    if (Status fits = CheckLabel(to); !fits) return fits;
+    return Ask<void>([&engine = *engine_, from, to](Lane& lane) { return engine.keys.Rename(lane, from, to); }, false);
+  }
+
+  Status Destroy(const std::string& label) override {
+    return Ask<void>([&engine = *engine_, label](Lane& lane) { return engine.keys.Destroy(lane, label); }, false);
+  }
+
+  // A call that reports a lost link is repeated under a new one.
+  Status Reconnect() override {
+    return Ask<void>([first = true](Lane&) mutable -> Answer<void> {
+      if (!std::exchange(first, false)) return {};
+      return std::unexpected(Failure{Error::Transient("it may not show another process's new keys"), Standing::kLost});
+    });
   }
 
   Result<bool> Has(const std::string& label) override {

@@ -31,6 +31,9 @@ enum class IvSource {
 // Error::reason of a kDenied that says so.
 inline constexpr char kPinRefused[] = "PinRefused";
 
+// Of labels that a key has until it is complete. A crash can leave such a key behind; it was never used.
+inline constexpr std::string_view kStagedPrefix = "rempart-staged/";
+
 struct TokenOptions {
   std::string module;    // path of the vendor's library
   std::string reserved;  // text for C_Initialize's pReserved; "" for none
@@ -53,9 +56,19 @@ class Token {
  public:
   virtual ~Token() = default;
 
-  // Makes a key that cannot be read out. kConflict where there is one of that label. After kTransient it may have been
-  // made all the same.
+  // Stage and Rename in one, after a search: kConflict if the label is taken. After kTransient the key may exist all
+  // the same. A search costs time in proportion to the number of keys.
   virtual Status Make(const std::string& label, KeyType type) = 0;
+  // Creates a key that cannot be read out, without a search: nobody else may use the label. A crash can leave half a
+  // key under it, so give the key its real label by Rename.
+  virtual Status Stage(const std::string& label, KeyType type) = 0;
+  // The key is on disk when this returns. kNotFound if no key has the label `from`. With SoftHSM, a crash during the
+  // call can lose this one key.
+  virtual Status Rename(const std::string& from, const std::string& to) = 0;
+  virtual Status Destroy(const std::string& label) = 0;
+  // Connects to the HSM again, since some modules do not show keys that another process created meanwhile. All other
+  // calls wait for it.
+  virtual Status Reconnect() = 0;
   virtual Result<bool> Has(const std::string& label) = 0;
   // All labels that begin so, sorted. Slow in some HSMs: for starts, not for each use.
   virtual Result<std::vector<std::string>> List(const std::string& prefix) = 0;

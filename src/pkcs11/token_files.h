@@ -24,6 +24,7 @@ class TokenFiles {
   Status Keep(std::string_view label) const;
   // The folder of a token that has keys; "" where there is none.
   std::string WithKeys() const;
+  const std::string& folder() const { return folder_; }  // of all tokens; "" without SoftHSM
 
  private:
   std::string folder_;

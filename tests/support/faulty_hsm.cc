@@ -250,6 +250,7 @@ extern "C" __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUN
     FORWARD(C_CopyObject);
     FORWARD(C_DestroyObject);
     FORWARD(C_GetAttributeValue);
+    FORWARD(C_SetAttributeValue);
     FORWARD(C_FindObjectsInit);
     FORWARD(C_FindObjects);
     FORWARD(C_FindObjectsFinal);

@@ -109,7 +109,27 @@ auto Hsm::With(F f) -> decltype(f(std::declval<pkcs11::Token&>())) {
 }
 
 Status Hsm::Make(const std::string& label, pkcs11::KeyType type) {
+  const std::scoped_lock changing(changing_);
   return With([&](pkcs11::Token& token) { return token.Make(label, type); });
+}
+Status Hsm::Stage(const std::string& label, pkcs11::KeyType type) {
+  const std::scoped_lock changing(changing_);
+  return With([&](pkcs11::Token& token) { return token.Stage(label, type); });
+}
+Status Hsm::Rename(const std::string& from, const std::string& to) {
+  const std::scoped_lock changing(changing_);
+  return With([&](pkcs11::Token& token) { return token.Rename(from, to); });
+}
+Status Hsm::Destroy(const std::string& label) {
+  const std::scoped_lock changing(changing_);
+  return With([&](pkcs11::Token& token) { return token.Destroy(label); });
+}
+void Hsm::WhileUnchanged(const std::function<void()>& read) {
+  const std::scoped_lock changing(changing_);
+  read();
+}
+Status Hsm::Reconnect() {
+  return With([&](pkcs11::Token& token) { return token.Reconnect(); });
 }
 Result<bool> Hsm::Has(const std::string& label) {
   return With([&](pkcs11::Token& token) { return token.Has(label); });

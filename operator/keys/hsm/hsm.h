@@ -5,6 +5,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <shared_mutex>
 #include <stop_token>
 #include <string>
@@ -30,8 +31,14 @@ class Hsm final : public pkcs11::Token {
 
   // Opens it where it is not open: to be called every few seconds by one thread. OK once it is open.
   Status Keep();
+  // Runs `read` while this process creates and renames no key: for a backup.
+  void WhileUnchanged(const std::function<void()>& read);
 
   Status Make(const std::string& label, pkcs11::KeyType type) override;
+  Status Stage(const std::string& label, pkcs11::KeyType type) override;
+  Status Rename(const std::string& from, const std::string& to) override;
+  Status Destroy(const std::string& label) override;
+  Status Reconnect() override;
   Result<bool> Has(const std::string& label) override;
   Result<std::vector<std::string>> List(const std::string& prefix) override;
   Result<std::string> Encrypt(const std::string& label, std::string_view plaintext,
@@ -55,6 +62,8 @@ class Hsm final : public pkcs11::Token {
   const RefusedPin refused_;
   const OpenToken open_;
   Clock& clock_;
+  // Changes wait here, not in the module: there each would take one of the places that uses need.
+  std::mutex changing_;
   std::shared_mutex mutex_;  // held shared by calls, exclusively while what follows changes
   std::unique_ptr<pkcs11::Token> token_;
   Error why_ = Error::Transient("the HSM is not open yet");  // and why, as far as it is known

@@ -51,6 +51,22 @@ class FakeToken final : public pkcs11::Token {
     if (std::exchange(lose_, false)) return Fail(Error::Transient("the answer was lost"));
     return {};
   }
+  Status Stage(const std::string& label, pkcs11::KeyType type) override { return Make(label, type); }
+  Status Rename(const std::string& from, const std::string& to) override {
+    const std::scoped_lock lock(mutex_);
+    const auto key = Find(from);
+    if (!key) return Fail(key.error());
+    keys_.erase(from);
+    keys_[to] = *key;
+    return {};
+  }
+  Status Destroy(const std::string& label) override {
+    const std::scoped_lock lock(mutex_);
+    if (auto key = Find(label); !key) return Fail(key.error());
+    keys_.erase(label);
+    return {};
+  }
+  Status Reconnect() override { return Probe(); }
   Result<bool> Has(const std::string& label) override {
     const std::scoped_lock lock(mutex_);
     if (error_) return Fail(*error_);

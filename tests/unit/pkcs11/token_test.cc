@@ -107,6 +107,25 @@ TEST_F(TokenTest, KeepsKeysOverARestart) {
   EXPECT_EQ(token_->Decrypt("payments", sealed, "").value(), "text");
 }
 
+TEST_F(TokenTest, AnotherProcessCanRenameAStagedKey) {
+  ASSERT_TRUE(token_->Stage("staged/aes", KeyType::kAes256));
+  ASSERT_TRUE(token_->Stage("staged/ec", KeyType::kEcP256));
+  const std::string sealed = token_->Encrypt("staged/aes", "text", "").value();
+  const std::string public_key = token_->PublicKey("staged/ec").value();
+  Open();
+  ASSERT_TRUE(token_->Rename("staged/aes", "payments"));
+  ASSERT_TRUE(token_->Rename("staged/ec", "signer"));
+  EXPECT_EQ(token_->Rename("staged/aes", "payments").error().kind, ErrorKind::kNotFound);
+  EXPECT_FALSE(token_->Has("staged/aes").value());
+  ASSERT_TRUE(token_->Reconnect());
+  EXPECT_THAT(token_->List("").value(), ElementsAre("payments", "signer"));
+  EXPECT_EQ(token_->Decrypt("payments", sealed, "").value(), "text");
+  EXPECT_EQ(token_->PublicKey("signer").value(), public_key);
+  ASSERT_TRUE(token_->Destroy("signer"));
+  EXPECT_EQ(token_->Sign("signer", std::string(32, 'd')).error().kind, ErrorKind::kNotFound);
+  EXPECT_THAT(token_->List("").value(), ElementsAre("payments"));
+}
+
 TEST_F(TokenTest, ServesManyThreads) {
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(token_->Make("key-" + std::to_string(i), KeyType::kAes256));
   std::vector<std::jthread> callers(16);

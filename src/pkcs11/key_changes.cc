@@ -1,0 +1,125 @@
+// The part of KeyTable that creates, renames and destroys keys.
+#include <utility>
+#include <vector>
+
+#include "src/base/printable.h"
+#include "src/crypto/tokens.h"
+#include "src/pkcs11/key_table.h"
+
+namespace rempart::pkcs11 {
+namespace {
+
+Answer<void> SetLabel(const Session& session, CK_OBJECT_HANDLE object, const std::string& label) {
+  Template change;
+  change.Add(CKA_LABEL, label);
+  const CK_RV value = session.module->C_SetAttributeValue(session.handle, object, change.data(), change.size());
+  if (value != CKR_OK) return Refused("C_SetAttributeValue", value);
+  return {};
+}
+
+}  // namespace
+
+Answer<void> KeyTable::Make(Lane& lane, const std::string& label, KeyType type) {
+  const std::scoped_lock changing(changing_);
+  const auto there = Find(lane, label);
+  const ErrorKind kind = there ? ErrorKind::kConflict : there.error().error.kind;
+  if (kind == ErrorKind::kConflict || kind == ErrorKind::kInvalid)
+    return Decline(Error::Conflict("the HSM has a key '" + Printable(label, 200) + "' already"));
+  if (kind != ErrorKind::kNotFound) return std::unexpected(there.error());
+  const auto random = lane.NewIv();
+  if (!random) return std::unexpected(random.error());
+  const std::string staged = std::string(kStagedPrefix) + crypto::ToHex(*random);
+  if (auto created = Create(lane, staged, type); !created) return created;
+  return Relabel(lane, staged, label);
+}
+
+Answer<void> KeyTable::Stage(Lane& lane, const std::string& label, KeyType type) {
+  const std::scoped_lock changing(changing_);
+  return Create(lane, label, type);
+}
+
+Answer<void> KeyTable::Rename(Lane& lane, const std::string& from, const std::string& to) {
+  const std::scoped_lock changing(changing_);
+  return Relabel(lane, from, to);
+}
+
+Answer<void> KeyTable::Destroy(Lane& lane, const std::string& label) {
+  const std::scoped_lock changing(changing_);
+  const auto s = lane.session();
+  if (!s) return std::unexpected(s.error());
+  const auto pair = Locate(*s, label);
+  if (!pair) return std::unexpected(pair.error());
+  Forget(label);
+  for (const CK_OBJECT_HANDLE object : {pair->secret, pair->open}) {
+    if (object == CK_INVALID_HANDLE) continue;
+    if (const CK_RV value = s->module->C_DestroyObject(s->handle, object); value != CKR_OK)
+      return Refused("C_DestroyObject", value);
+  }
+  return {};
+}
+
+Answer<void> KeyTable::Create(Lane& lane, const std::string& label, KeyType type) {
+  const auto s = lane.session();
+  if (!s) return std::unexpected(s.error());
+  const auto made = MakeKey(*s, label, type, true);
+  if (!made) return std::unexpected(made.error());
+  const std::scoped_lock lock(mutex_);
+  listed_[label] = *made;
+  return {};
+}
+
+// The private key comes last: under its new label, its public key is whole and on disk.
+Answer<void> KeyTable::Relabel(Lane& lane, const std::string& from, const std::string& to) {
+  const auto s = lane.session();
+  if (!s) return std::unexpected(s.error());
+  const auto pair = Locate(*s, from);
+  if (!pair) return std::unexpected(pair.error());
+  Forget(from);
+  for (const CK_OBJECT_HANDLE object : {pair->open, pair->secret}) {
+    if (object == CK_INVALID_HANDLE) continue;
+    if (auto set = SetLabel(*s, object, to); !set) return set;
+    if (Status synced = sync_.Sync(); !synced) return Decline(std::move(synced).error());
+  }
+  const std::scoped_lock lock(mutex_);
+  listed_[to] = *pair;
+  return {};
+}
+
+Answer<KeyPair> KeyTable::Locate(const Session& s, const std::string& label) {
+  const auto missing = [&] { return Decline(Error::NotFound("the HSM has no key '" + Printable(label, 200) + "'")); };
+  const auto objects = ObjectsWithLabel(s, label);
+  if (!objects) return std::unexpected(objects.error());
+  KeyPair pair;
+  std::vector<std::string> about;
+  for (const CK_OBJECT_HANDLE object : *objects) {
+    auto read = ReadAttributes(s, object, {CKA_CLASS, CKA_ID});
+    if (!read) return std::unexpected(read.error());
+    if (ToNumber(read->front()) == CKO_PUBLIC_KEY) {
+      pair.open = object;
+    } else if (pair.secret != CK_INVALID_HANDLE) {
+      return Decline(Error::Conflict("the HSM has several keys '" + Printable(label, 200) + "'"));
+    } else {
+      pair.secret = object;
+      about = *std::move(read);
+    }
+  }
+  if (about.empty()) return missing();
+  if (ToNumber(about[0]) != CKO_PRIVATE_KEY || pair.open != CK_INVALID_HANDLE) return pair;
+  // A crash came between the two labels, or destroyed the public key.
+  Template wanted;
+  wanted.Add(CKA_TOKEN, true).Add(CKA_CLASS, CKO_PUBLIC_KEY).Add(CKA_ID, about[1]);
+  const auto found = FindObjects(s, std::move(wanted), 1);
+  if (!found) return std::unexpected(found.error());
+  if (found->empty()) return missing();
+  pair.open = found->front();
+  return pair;
+}
+
+void KeyTable::Forget(const std::string& label) {
+  const std::scoped_lock lock(mutex_);
+  keys_.erase(label);
+  public_keys_.erase(label);
+  listed_.erase(label);
+}
+
+}  // namespace rempart::pkcs11

@@ -110,6 +110,24 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: set
+              rateLimit:
+                description: Uses beyond it get 429 with Retry-After. Each item of a batch is a use, and each replica counts its own.
+                properties:
+                  burst:
+                    description: Uses at once after a pause; usesPerSecond if unset.
+                    format: int32
+                    maximum: 1000000
+                    minimum: 1
+                    type: integer
+                  usesPerSecond:
+                    description: The sustained rate.
+                    format: int32
+                    maximum: 1000000
+                    minimum: 1
+                    type: integer
+                required:
+                - usesPerSecond
+                type: object
               region:
                 description: The SovereignRegion whose HSM has the key, and whose nodes the pods that use it run on. Without it, the namespace's label rempart.dev/region names the region.
                 maxLength: 63
@@ -178,6 +196,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              keyUID:
+                description: The UID of the TenantKey that the key in use was created for. It is part of the key's label in the HSM.
+                maxLength: 128
+                type: string
               latestVersion:
                 description: The version that encrypts and signs where none is named.
                 format: int64
@@ -186,12 +208,27 @@ spec:
                 description: The metadata.generation that this status was worked out from.
                 format: int64
                 type: integer
+              pending:
+                description: A version that is being created. Only the staged key that is named here can become it.
+                properties:
+                  label:
+                    description: The label that it gets.
+                    maxLength: 512
+                    type: string
+                  staged:
+                    description: The key's label in the HSM until it is complete.
+                    maxLength: 512
+                    type: string
+                required:
+                - staged
+                - label
+                type: object
               region:
                 description: The region whose key service wrote this status.
                 maxLength: 63
                 type: string
               state:
-                description: Active (it can be used), Pending (the key is not made yet), Waiting (for a region's admin to say whether it is the key that had this name before) or Invalid (the spec cannot be used).
+                description: Active (it can be used), Pending (the key is not made yet), Waiting (for a region's admin to say whether it is the key that had this name before), Invalid (the spec cannot be used) or Deleting.
                 maxLength: 64
                 type: string
               uses:

@@ -798,6 +798,32 @@ spec:
                             makes another, which reads nothing of what was before.
                           type: string
                           enum: [FormerKey, NewKey]
+                        keyUID:
+                          description: >-
+                            With FormerKey, which of several former keys: the UID of the TenantKey that it was created for. The
+                            newest if unset.
+                          type: string
+                          minLength: 1
+                          maxLength: 128
+                  rateLimits:
+                    description: >-
+                      Uses of keys beyond a namespace's limit get 429 with Retry-After. Each item of a batch is a use, and each
+                      replica of the key service counts its own.
+                    type: array
+                    maxItems: 1000
+                    x-kubernetes-list-type: atomic
+                    items:
+                      type: object
+                      required: [usesPerSecond]
+                      properties:
+                        namespace:
+                          description: Without it, the limit of each namespace that has no entry of its own.
+                          type: string
+                          minLength: 1
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        usesPerSecond: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: The sustained rate.}
+                        burst: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: Uses at once after a pause; usesPerSecond if unset.}
               access:
                 description: Who may do what RBAC alone would allow to more. An empty list leaves the matter to RBAC; but without admins only system:masters writes stores of the names in keys.allowedStores.
                 type: object

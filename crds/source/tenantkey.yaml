@@ -109,6 +109,13 @@ spec:
                       minLength: 1
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+              rateLimit:
+                description: Uses beyond it get 429 with Retry-After. Each item of a batch is a use, and each replica counts its own.
+                type: object
+                required: [usesPerSecond]
+                properties:
+                  usesPerSecond: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: The sustained rate.}
+                  burst: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: Uses at once after a pause; usesPerSecond if unset.}
           status:
             description: What the region's key service found, and nobody else writes; conditions of other types are left to those who do.
             type: object
@@ -120,13 +127,24 @@ spec:
               state:
                 description: >-
                   Active (it can be used), Pending (the key is not made yet), Waiting (for a region's admin to say whether it is
-                  the key that had this name before) or Invalid (the spec cannot be used).
+                  the key that had this name before), Invalid (the spec cannot be used) or Deleting.
                 type: string
                 maxLength: 64
               region:
                 description: The region whose key service wrote this status.
                 type: string
                 maxLength: 63
+              keyUID:
+                description: The UID of the TenantKey that the key in use was created for. It is part of the key's label in the HSM.
+                type: string
+                maxLength: 128
+              pending:
+                description: A version that is being created. Only the staged key that is named here can become it.
+                type: object
+                required: [staged, label]
+                properties:
+                  staged: {type: string, maxLength: 512, description: The key's label in the HSM until it is complete.}
+                  label: {type: string, maxLength: 512, description: The label that it gets.}
               latestVersion:
                 description: The version that encrypts and signs where none is named.
                 type: integer

@@ -16,6 +16,7 @@ namespace {
 using Need = SpecReader::Need;
 
 constexpr std::size_t kMaxAllowed = 100;
+constexpr std::int64_t kMaxKeyRate = 1'000'000;
 
 constexpr std::array<std::pair<std::string_view, KeyOperation>, 5> kOperations{{
     {"encrypt", KeyOperation::kEncrypt},
@@ -89,6 +90,10 @@ void ReadSpec(const Field& spec, SpecReader& reader, TenantKey& key) {
   reader.List(spec["allow"], 0, kMaxAllowed, "an object with workload or serviceAccount",
               [&](const Field& at) { ReadAllowed(at, reader, key); });
   key.allow.shrink_to_fit();
+  if (const Field limit = spec["rateLimit"]; reader.Object(limit, Need::kOptional)) {
+    key.uses_per_second = reader.Int(limit["usesPerSecond"], 1, kMaxKeyRate, 0);
+    key.burst = reader.Int(limit["burst"], 1, kMaxKeyRate, 0);
+  }
 }
 
 bool IsReady(kube::View status) {

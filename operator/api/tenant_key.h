@@ -35,6 +35,8 @@ struct TenantKey {
   KeyAlgorithm algorithm = KeyAlgorithm::kAes256Gcm;
   std::vector<KeyOperation> operations;
   std::vector<Allowed> allow;
+  // spec.rateLimit; 0: none. A burst of 0 is one second's uses.
+  std::int64_t uses_per_second = 0, burst = 0;
   std::string invalid;      // not empty: the spec cannot be used: field and fix. Nobody may use the key then
   std::string status_json;  // status as it stands, compact; "" for none
   bool ready = false;       // status: the condition Ready is True. It may be of an older generation

@@ -639,6 +639,34 @@ spec:
               tenantKeys:
                 description: What only the region's admins decide about TenantKeys.
                 properties:
+                  rateLimits:
+                    description: Uses of keys beyond a namespace's limit get 429 with Retry-After. Each item of a batch is a use, and each replica of the key service counts its own.
+                    items:
+                      properties:
+                        burst:
+                          description: Uses at once after a pause; usesPerSecond if unset.
+                          format: int32
+                          maximum: 1000000
+                          minimum: 1
+                          type: integer
+                        namespace:
+                          description: Without it, the limit of each namespace that has no entry of its own.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        usesPerSecond:
+                          description: The sustained rate.
+                          format: int32
+                          maximum: 1000000
+                          minimum: 1
+                          type: integer
+                      required:
+                      - usesPerSecond
+                      type: object
+                    maxItems: 1000
+                    type: array
+                    x-kubernetes-list-type: atomic
                   returning:
                     description: 'Of TenantKeys that were made anew under a name that the HSM has a key of already, after a deletion or from a backup: whether each is that key. Without an entry such a TenantKey waits. The first entry that fits counts; it is to stay for as long as the former key is used.'
                     items:
@@ -647,6 +675,11 @@ spec:
                           description: Only TenantKeys whose metadata.creationTimestamp is not after this, so that who makes another later has to ask again.
                           format: date-time
                           maxLength: 64
+                          type: string
+                        keyUID:
+                          description: 'With FormerKey, which of several former keys: the UID of the TenantKey that it was created for. The newest if unset.'
+                          maxLength: 128
+                          minLength: 1
                           type: string
                         name:
                           description: Its name; without it, every one.

@@ -53,6 +53,15 @@ TEST(DecodeTenantKey, WhatMayBeLeftOut) {
   EXPECT_FALSE(key.ready);
 }
 
+TEST(DecodeTenantKey, ReadsARateLimit) {
+  EXPECT_EQ(Read(Good()).uses_per_second, 0);
+  const TenantKey key = Read(With(Good(), "/spec/rateLimit", {{"usesPerSecond", 50}, {"burst", 200}}));
+  EXPECT_EQ(key.uses_per_second, 50);
+  EXPECT_EQ(key.burst, 200);
+  EXPECT_TRUE(
+      Read(With(Good(), "/spec/rateLimit/usesPerSecond", 0)).invalid.starts_with("spec.rateLimit.usesPerSecond"));
+}
+
 TEST(DecodeTenantKey, ARefusalSaysFieldAndFix) {
   const std::pair<Json, std::string> kCases[] = {
       {Without(Good(), "/spec"), "spec: is missing: give an object"},

@@ -8,6 +8,7 @@
 
 #include "operator/api/conditions.h"
 #include "operator/api/language.h"
+#include "operator/keys/model/key_choice.h"
 #include "src/kube/status.h"
 
 namespace rempart::keys {
@@ -16,8 +17,6 @@ namespace {
 
 using api::Language;
 using api::Say;
-
-constexpr std::size_t kMostTold = 100;  // versions in a status
 
 // What a status says: one verdict, from which all its conditions follow.
 struct Verdict {
@@ -37,14 +36,19 @@ std::string TextAt(const Json& status, const char* key) {
   return at != status.end() && at->is_string() ? at->get<std::string>() : std::string();
 }
 
-std::int64_t ToldVersion(const Json& status, const std::string& region) {
-  return TextAt(status, "region") == region ? NumberAt(status, "latestVersion") : 0;
-}
-
 Verdict UsedBefore(const KeyObservation& observed, Language language) {
   const kube::Meta& meta = observed.key->meta;
   const std::string entry = fmt::format("{{namespace: {}, name: {}, createdUntil: \"{}\", use: FormerKey}}",
                                         meta.key.ns, meta.key.name, FormatTime(meta.created));
+  std::string several;
+  for (const LinePtr& line : observed.lines | std::views::reverse | std::views::take(5))
+    several +=
+        fmt::format("{}{} ({})", several.empty() ? "" : ", ", line->id, FormatTime(line->versions.front().created));
+  if (observed.lines.size() > 1)
+    several = Say(language, ". FormerKey takes the newest, unless keyUID names one of: {}",
+                  ". FormerKey prend la plus récente, sauf si keyUID désigne l'une de : {}", several);
+  else
+    several.clear();
   return {
       Verdict::Kind::kStalled, "Waiting", "NameUsedBefore",
       Say(language,
@@ -54,11 +58,13 @@ Verdict UsedBefore(const KeyObservation& observed, Language language) {
           "le HSM a une clé de ce nom, faite pour une TenantKey disparue (dernière version du {}). Un administrateur "
           "de la région dit si c'est la même clé, par une entrée dans spec.tenantKeys.returning de la "
           "SovereignRegion {} : {}, ou use: NewKey pour une autre",
-          FormatTime(observed.lines.back()->latest().created), observed.rules.region, entry),
+          FormatTime(observed.lines.back()->latest().created), observed.rules.region, entry) +
+          several,
       nullptr};
 }
 
-Verdict Active(const KeyObservation& observed, LinePtr line, Language language) {
+Verdict Active(const KeyObservation& observed, const LineChoice& choice, Language language) {
+  const LinePtr& line = choice.line;
   const api::TenantKey& key = *observed.key;
   if (line->algorithm != key.algorithm) {
     return {
@@ -69,11 +75,18 @@ Verdict Active(const KeyObservation& observed, LinePtr line, Language language) 
         nullptr};
   }
   std::string message = Say(language, "version {} is used", "la version {} est utilisée", line->latest().version);
+  if (const std::int64_t lost = line->latest().version - std::ssize(line->versions); lost > 0)
+    message += Say(language, "; the HSM no longer has {} of the older versions",
+                   " ; le HSM n'a plus {} des versions antérieures", lost);
+  if (choice.replaced)
+    message +=
+        Say(language, "; an admin gave it a former key, and the key that it had before only decrypts and verifies",
+            " ; un administrateur lui a rendu une ancienne clé, et la précédente ne fait que déchiffrer et vérifier");
   if (!observed.rules.check_addresses) {
     message += Say(language, "; tokens are taken from any address (--check-addresses=false)",
                    " ; les jetons sont acceptés de toute adresse (--check-addresses=false)");
   }
-  return {Verdict::Kind::kReady, "Active", "Active", std::move(message), std::move(line)};
+  return {Verdict::Kind::kReady, "Active", "Active", std::move(message), line};
 }
 
 // Some of the versions are there: they go on being used, and none is made that would take the place of a missing one.
@@ -95,50 +108,65 @@ Verdict Behind(const Line& line, std::int64_t told, Language language) {
 
 Verdict Unavailable(const std::string& why, Language language) {
   return {Verdict::Kind::kComing, "Pending", "HsmUnavailable",
-          Say(language, "the key is made as soon as the HSM can be had: {}",
-              "la clé sera faite dès que le HSM répondra : {}", why),
+          Say(language, "the key cannot be created yet: {}", "la clé ne peut pas encore être créée : {}", why),
+          nullptr};
+}
+
+Verdict KeyMissing(Language language) {
+  return {Verdict::Kind::kStalled, "Invalid", "KeyMissing",
+          Say(language,
+              "the HSM does not have the key that this status names: give the key service the HSM, or the token, that "
+              "has it. No other key is created in its place; for a new one, delete the TenantKey and create it again",
+              "le HSM n'a pas la clé dont parle ce statut : donnez au service de clés le HSM, ou le jeton, qui "
+              "l'a. Aucune autre n'est faite à sa place ; pour une nouvelle clé refaites la TenantKey"),
+          nullptr};
+}
+
+Verdict FormerKeyMissing(const KeyObservation& observed, Language language) {
+  const kube::Meta& meta = observed.key->meta;
+  return {Verdict::Kind::kStalled, "Waiting", "FormerKeyMissing",
+          Say(language,
+              "spec.tenantKeys.returning of the SovereignRegion {} says FormerKey, but the HSM has no such key of this "
+              "name: restore the HSM. If this is a new key, put this entry first: {{namespace: {}, name: {}, "
+              "createdUntil: \"{}\", use: NewKey}}",
+              "spec.tenantKeys.returning de la SovereignRegion {} dit FormerKey, mais le HSM n'a pas une telle clé de "
+              "ce nom : restaurez le HSM. Si c'est une nouvelle clé, mettez en tête : {{namespace: {}, name: {}, "
+              "createdUntil: \"{}\", use: NewKey}}",
+              observed.rules.region, meta.key.ns, meta.key.name, FormatTime(meta.created)),
           nullptr};
 }
 
 // Nothing where a first version is to be made, or where the status is to stay as it is.
-std::optional<Verdict> JudgeKey(const KeyObservation& observed, const Json& before, KeyPlan& plan) {
+std::optional<Verdict> JudgeKey(const KeyObservation& observed, KeyPlan& plan) {
   const api::TenantKey& key = *observed.key;
   const Language language = observed.region ? observed.region->language : Language::kEnglish;
+  if (key.meta.deleting)
+    return Verdict{Verdict::Kind::kComing, "Deleting", "Deleting",
+                   Say(language, "the TenantKey is being deleted, and nobody can use it; its key stays in the HSM",
+                       "la TenantKey est en cours de suppression, et inutilisable ; sa clé reste dans le HSM"),
+                   nullptr};
   if (!key.Usable()) return Verdict{Verdict::Kind::kStalled, "Invalid", "InvalidSpec", key.invalid, nullptr};
-  const std::int64_t told = ToldVersion(before, observed.rules.region);
+  const KeyStatus status = ReadKeyStatus(key, observed.rules.region);
   if (!observed.ring_loaded) {
-    if (told > 0) return std::nullopt;  // an HSM that is away for a while is no news about each key
-    return Unavailable(Say(language, "it was not reached yet", "il n'a pas encore été joint"), language);
+    if (status.latest > 0) return std::nullopt;  // an HSM that is away for a while is no news about each key
+    return Unavailable(Say(language, "the HSM was not reached yet", "le HSM n'a pas encore été joint"), language);
   }
-  LineChoice choice = ChooseLine(key, observed.lines, observed.region.get());
-  if (choice.answer == LineChoice::Answer::kHas && choice.line->latest().version < told)
-    return Behind(*choice.line, told, language);
-  if (choice.answer == LineChoice::Answer::kHas) return Active(observed, std::move(choice.line), language);
-  if (choice.answer == LineChoice::Answer::kWaits) return UsedBefore(observed, language);
-  if (observed.lines.empty() && told > 0) {
-    return Verdict{
-        Verdict::Kind::kStalled, "Invalid", "KeyMissing",
-        Say(language,
-            "the HSM does not have the key that this status tells of: give the key service the HSM, or the "
-            "token, that has it. No other key is made in its place; for a new one make the TenantKey anew",
-            "le HSM n'a pas la clé dont parle ce statut : donnez au service de clés le HSM, ou le jeton, qui "
-            "l'a. Aucune autre n'est faite à sa place ; pour une nouvelle clé refaites la TenantKey"),
-        nullptr};
+  const LineChoice choice = ChooseLine(key, observed.lines, observed.region.get(), status);
+  switch (choice.answer) {
+    case LineChoice::Answer::kHas:
+      return choice.behind ? Behind(*choice.line, status.latest, language) : Active(observed, choice, language);
+    case LineChoice::Answer::kWaits:
+      return UsedBefore(observed, language);
+    case LineChoice::Answer::kFormerMissing:
+      return FormerKeyMissing(observed, language);
+    case LineChoice::Answer::kMissing:
+      return KeyMissing(language);
+    case LineChoice::Answer::kMakes:
+      break;
   }
   if (observed.not_made) return Unavailable(observed.not_made->message, language);
   plan.make = true;
   return std::nullopt;
-}
-
-Json VersionsOf(const Line& line, const std::map<std::string, std::string>& public_keys) {
-  Json versions = Json::array();
-  for (const StoredVersion& version : line.versions | std::views::reverse | std::views::take(kMostTold)) {
-    Json& told = versions.emplace_back(Json::object());
-    told["version"] = version.version;
-    told["created"] = FormatTime(version.created);
-    if (const auto pem = public_keys.find(version.label); pem != public_keys.end()) told["publicKey"] = pem->second;
-  }
-  return versions;
 }
 
 std::vector<api::Condition> ConditionsOf(const Verdict& verdict) {
@@ -165,16 +193,13 @@ void Tell(const KeyObservation& observed, const Verdict& verdict, const std::str
                  {"conditions", api::ConditionsJson(conditions, conditions_before, meta.generation, now)}};
   if (!region.empty()) status["region"] = region;
   if (const std::int64_t uses = NumberAt(before, "uses") + observed.uses; uses > 0) status["uses"] = uses;
-  if (verdict.line) {
-    status["latestVersion"] = verdict.line->latest().version;
-    status["versions"] = VersionsOf(*verdict.line, observed.public_keys);
-  }
-  // What a status told of a key that the HSM does not have stays, since it says which one is missing.
-  if (verdict.reason == "KeyMissing") {
-    status["latestVersion"] = before["latestVersion"];
-    if (before.contains("versions")) status["versions"] = before["versions"];
-  }
-  plan.status_patch = kube::StatusPatch(before, std::move(status), {"region", "latestVersion", "versions"});
+  plan.line = verdict.line;
+  if (verdict.line) status.update(VersionsStatus(*verdict.line, observed.public_keys));
+  // While it is in this region, the status keeps naming its key: else another could take its place unnoticed.
+  plan.status_patch =
+      TextAt(before, "region") == region
+          ? kube::StatusPatch(before, std::move(status), {})
+          : kube::StatusPatch(before, std::move(status), {"region", "keyUID", "latestVersion", "versions"});
   if (api::SaidBefore(conditions_before, conditions.front())) return;
   kube::Event event;
   event.regarding = {api::kTenantKeys.ApiVersion(), std::string(api::kTenantKeys.kind), meta.key.ns, meta.key.name,
@@ -188,8 +213,15 @@ void Tell(const KeyObservation& observed, const Verdict& verdict, const std::str
 
 }  // namespace
 
-std::int64_t ToldVersion(const api::TenantKey& key, const std::string& region) {
-  return ToldVersion(api::StatusBefore(key.status_json), region);
+Json VersionsStatus(const Line& line, const std::map<std::string, std::string>& public_keys) {
+  Json versions = Json::array();
+  for (const StoredVersion& version : line.versions | std::views::reverse | std::views::take(kMaxVersionsInStatus)) {
+    Json& told = versions.emplace_back(Json::object());
+    told["version"] = version.version;
+    told["created"] = FormatTime(version.created);
+    if (const auto pem = public_keys.find(version.label); pem != public_keys.end()) told["publicKey"] = pem->second;
+  }
+  return {{"keyUID", line.id}, {"latestVersion", line.latest().version}, {"versions", std::move(versions)}};
 }
 
 KeyPlan PlanKey(const KeyObservation& observed, WallTime now) {
@@ -213,8 +245,7 @@ KeyPlan PlanKey(const KeyObservation& observed, WallTime now) {
     Tell(observed, {Verdict::Kind::kComing, "Pending", "OtherRegion", message, nullptr}, "", before, now, plan);
     return plan;
   }
-  if (const auto verdict = JudgeKey(observed, before, plan))
-    Tell(observed, *verdict, observed.rules.region, before, now, plan);
+  if (const auto verdict = JudgeKey(observed, plan)) Tell(observed, *verdict, observed.rules.region, before, now, plan);
   return plan;
 }
 

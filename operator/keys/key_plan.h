@@ -34,14 +34,15 @@ struct KeyPlan {
   bool make = false;
   Json status_patch;  // as kube::StatusPatch gives it
   std::vector<kube::Event> events;
+  LinePtr line;  // that the TenantKey uses, if it is ready
 };
 
-// status: {observedGeneration, state, region, latestVersion, versions, uses, conditions [Ready, Reconciling, Stalled]};
+// status: {observedGeneration, state, region, keyUID, latestVersion, versions, uses, conditions};
 // crds/tenantkey.md has the reasons. A TenantKey of another region is left to that region's key service.
 KeyPlan PlanKey(const KeyObservation& observed, WallTime now);
 
-// The latest version that the TenantKey's status tells of, where the key service of `region` wrote it; else 0. An HSM
-// that has only older ones has lost keys, or is another one that is behind.
-std::int64_t ToldVersion(const api::TenantKey& key, const std::string& region);
+inline constexpr std::size_t kMaxVersionsInStatus = 100;
+// The members keyUID, latestVersion and versions of a status. `public_keys`: PEM by label.
+Json VersionsStatus(const Line& line, const std::map<std::string, std::string>& public_keys);
 
 }  // namespace rempart::keys

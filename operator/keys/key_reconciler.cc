@@ -1,86 +1,172 @@
 #include "operator/keys/key_reconciler.h"
 
 #include <algorithm>
-#include <utility>
+#include <chrono>
 
 #include "src/base/log.h"
 #include "src/kube/status.h"
 
 namespace rempart::keys {
+namespace {
 
-KeyObservation KeyReconciler::Observe(const api::TenantKeyPtr& key) const {
-  KeyObservation observed;
-  observed.key = key;
-  observed.namespace_region = facts_.NamespaceRegion(key->meta.key.ns);
-  observed.rules = rules_;
-  observed.region = facts_.OwnRegion();
-  observed.ring_loaded = ring_.loaded();
-  observed.lines = ring_.Lines(key->meta.key);
-  observed.uses = uses_.Due(key->meta.key);
-  for (const LinePtr& line : observed.lines) {
-    if (line->algorithm != api::KeyAlgorithm::kEcdsaP256) continue;
-    for (const StoredVersion& version : line->versions)
-      if (const auto public_key = ring_.PublicKeyOf(version.label))
-        observed.public_keys[version.label] = (*public_key)->ToPem();
-  }
-  return observed;
+constexpr std::chrono::seconds kAfterClaim{1};
+// Replica N leaves a new TenantKey to the lower ones for N times this, which spares the HSM keys that lose their claim.
+constexpr std::chrono::seconds kHeadStart{2};
+
+}  // namespace
+
+LedgerEntry VersionRecord(const std::string& event, const KeyLabel& label) {
+  LedgerEntry entry{
+      .event = event, .ns = label.ns, .key = label.name, .version = label.version, .region = label.region};
+  if (event == "key-made") entry.operation = label.version == 1 ? "create" : "rotate";
+  return entry;
 }
 
-Status KeyReconciler::Make(const api::TenantKey& key) {
-  const auto line = ring_.MakeVersion(key.meta.key, key.meta.uid, key.algorithm);
-  if (!line) return Fail(line.error());
-  log::Info("a key was made in the HSM", {{"key", key.meta.key.ToString()}});
-  LedgerEntry entry;
-  entry.event = "key-made";
-  entry.operation = "create";
-  entry.ns = key.meta.key.ns;
-  entry.key = key.meta.key.name;
-  entry.version = (*line)->latest().version;
-  entry.region = rules_.region;
-  return record_(entry);
+KeyReconciler::KeyReconciler(KeyReconcilerDeps deps) : deps_(std::move(deps)) {
+  ClusterFacts& facts = deps_.facts;
+  const auto enqueue_all = [this, &facts](const std::string& ns) {
+    for (const api::TenantKeyPtr& one : ns.empty() ? facts.keys.List() : facts.KeysOf(ns)) deps_.enqueue(one->meta.key);
+  };
+  facts.keys.AddListener([this](const api::TenantKeyPtr& before, const api::TenantKeyPtr& after) {
+    if (before && (!after || after->meta.uid != before->meta.uid) && !before->status_json.empty()) {
+      const std::scoped_lock lock(mutex_);
+      deleted_[before->meta.key].push_back(before);
+    }
+    deps_.enqueue((after ? after : before)->meta.key);
+  });
+  facts.namespaces.AddListener([enqueue_all](const auto& before, const auto& after) {
+    if (!before || !after || before->region != after->region) enqueue_all((after ? after : before)->meta.key.name);
+  });
+  facts.regions.AddListener([enqueue_all](const RegionPtr& before, const RegionPtr& after) {
+    if (!before || !after || before->meta.generation != after->meta.generation) enqueue_all("");
+  });
 }
 
 Result<kube::Outcome> KeyReconciler::Reconcile(kube::ReconcileContext& context) {
-  const api::TenantKeyPtr key = facts_.keys.Get(context.key());
-  if (!key || key->meta.deleting) {
-    uses_.Written(context.key(), uses_.Due(context.key()));
+  auto outcome = ReconcileKey(context);
+  EnqueueDeferred(context.key().ns);
+  return outcome;
+}
+
+Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& context) {
+  const api::TenantKeyPtr key = deps_.facts.keys.Get(context.key());
+  if (Status noted = NoteDeletion(context.key(), key.get()); !noted) return Fail(std::move(noted).error());
+  if (!key) {
+    deps_.uses.Written(context.key(), deps_.uses.Due(context.key()));
+    deps_.resolver.Forget(context.key());
     return kube::Outcome::AwaitChange();
   }
-  KeyObservation observed = Observe(key);
-  KeyPlan plan = PlanKey(observed, clock_.Now());
-  Status made;
+  if (const auto pending = ReadKeyStatus(*key, deps_.rules.region).pending; pending && deps_.ring.loaded()) {
+    if (deps_.creator.IsRecent(*pending)) return kube::Outcome::Requeue(kAfterClaim);
+    if (Status done = deps_.creator.CompleteAbandoned(key, *pending); !done) return Fail(std::move(done).error());
+    return kube::Outcome::Requeue(kAfterClaim);
+  }
+  auto observed = Observe(key);
+  if (!observed) return Fail(std::move(observed).error());
+  KeyPlan plan = PlanKey(*observed, deps_.clock.Now());
+  Result<kube::Outcome> outcome = kube::Outcome::AwaitChange();
   if (plan.make) {
-    made = Make(*key);
-    observed = Observe(key);
-    if (!made) observed.not_made = made.error();
-    plan = PlanKey(observed, clock_.Now());
+    outcome = Create(key);
+    if (outcome) return outcome;
+    observed->not_made = outcome.error();
+    plan = PlanKey(*observed, deps_.clock.Now());
   }
-  if (!plan.status_patch.is_null()) {
-    const auto written = kube::PatchStatus(api_, api::kTenantKeys, key->meta.key, key->meta.resource_version,
-                                           std::move(plan.status_patch), context.stop());
-    if (!written && written.error().kind == ErrorKind::kNotFound) return kube::Outcome::AwaitChange();
-    if (!written) return Fail(written.error());
-    context.Wrote(facts_.keys, *written);
-    uses_.Written(key->meta.key, observed.uses);
+  if (plan.line && !key->meta.deleting) {
+    for (const LedgerEntry& entry : deps_.journal.NoteKey(*key, plan.line->id, observed->lines.size() > 1))
+      deps_.record(entry);
   }
-  for (kube::Event& event : plan.events) events_.Record(std::move(event));
-  if (!made) return Fail(std::move(made).error());
+  if (Status written = WriteStatus(*observed, std::move(plan), context); !written)
+    return Fail(std::move(written).error());
+  return outcome;
+}
+
+Status KeyReconciler::NoteDeletion(const kube::ObjectKey& name, const api::TenantKey* key) {
+  for (const LedgerEntry& entry : deps_.journal.NoteDeletion(name, key)) deps_.record(entry);
+  std::unique_lock lock(mutex_);
+  auto deleted = deleted_.extract(name);
+  lock.unlock();
+  if (deleted.empty() || !deps_.ring.loaded()) return {};
+  // Another replica may have created its versions since the last reconcile. The next TenantKey must find them.
+  for (const api::TenantKeyPtr& before : deleted.mapped()) {
+    if (const auto found = deps_.resolver.Resolve(before); !found) {
+      lock.lock();
+      auto& again = deleted_[name];
+      again.insert(again.begin(), deleted.mapped().begin(), deleted.mapped().end());
+      return Fail(found.error());
+    }
+  }
+  return {};
+}
+
+Result<KeyObservation> KeyReconciler::Observe(const api::TenantKeyPtr& key) {
+  KeyObservation observed;
+  observed.key = key;
+  observed.namespace_region = deps_.facts.NamespaceRegion(key->meta.key.ns);
+  observed.rules = deps_.rules;
+  observed.region = deps_.facts.OwnRegion();
+  observed.ring_loaded = deps_.ring.loaded();
+  observed.uses = deps_.uses.Due(key->meta.key);
+  if (!observed.ring_loaded) return observed;
+  const auto choice = deps_.resolver.Resolve(key);
+  if (!choice) return Fail(choice.error());
+  observed.lines = deps_.ring.Lines(key->meta.key);
+  if (choice->line) observed.public_keys = deps_.ring.PublicKeysOf(*choice->line, kMaxVersionsInStatus);
+  return observed;
+}
+
+Result<kube::Outcome> KeyReconciler::Create(const api::TenantKeyPtr& key) {
+  const Duration age = deps_.clock.Now() - key->meta.created;
+  if (const Duration turn = deps_.replica * kHeadStart; age >= Duration(0) && age < turn)
+    return kube::Outcome::Requeue(turn - age);
+  const kube::ObjectKey& name = key->meta.key;
+  {
+    const std::scoped_lock lock(mutex_);
+    Creations& creations = creations_[name.ns];
+    if (std::exchange(creations.busy, true)) {
+      creations.deferred.push_back(name.name);
+      return kube::Outcome::AwaitChange();
+    }
+  }
+  const auto label = deps_.creator.CreateFirst(key);
+  {
+    const std::scoped_lock lock(mutex_);
+    creations_[name.ns].busy = false;
+  }
+  if (!label && label.error().kind == ErrorKind::kNotFound) return kube::Outcome::AwaitChange();
+  if (!label) return Fail(label.error());
+  if (*label) {
+    log::Info("a key was made in the HSM", {{"key", name.ToString()}});
+    deps_.record(VersionRecord("key-made", **label));
+  }
   return kube::Outcome::AwaitChange();
 }
 
-void WakeKeys(ClusterFacts& facts, const kube::Waker& key) {
-  const auto wake = [&facts, key](const std::string& ns) {
-    for (const api::TenantKeyPtr& one : ns.empty() ? facts.keys.List() : facts.KeysOf(ns)) key.Now(one->meta.key);
-  };
-  facts.keys.AddListener([key](const api::TenantKeyPtr& before, const api::TenantKeyPtr& after) {
-    key.Now((after ? after : before)->meta.key);
-  });
-  facts.namespaces.AddListener([wake](const auto& before, const auto& after) {
-    if (!before || !after || before->region != after->region) wake((after ? after : before)->meta.key.name);
-  });
-  facts.regions.AddListener([wake](const RegionPtr& before, const RegionPtr& after) {
-    if (!before || !after || before->meta.generation != after->meta.generation) wake("");
-  });
+void KeyReconciler::EnqueueDeferred(const std::string& ns) {
+  std::unique_lock lock(mutex_);
+  const auto it = creations_.find(ns);
+  if (it == creations_.end() || it->second.busy) return;
+  if (it->second.deferred.empty()) {
+    creations_.erase(it);
+    return;
+  }
+  const kube::ObjectKey next{ns, std::move(it->second.deferred.front())};
+  it->second.deferred.pop_front();
+  lock.unlock();
+  deps_.enqueue(next);
+}
+
+Status KeyReconciler::WriteStatus(const KeyObservation& observed, KeyPlan plan, kube::ReconcileContext& context) {
+  const kube::Meta& meta = observed.key->meta;
+  if (!plan.status_patch.is_null()) {
+    const auto written = kube::PatchStatus(deps_.api, api::kTenantKeys, meta.key, meta.resource_version,
+                                           std::move(plan.status_patch), context.stop());
+    if (!written && written.error().kind == ErrorKind::kNotFound) return {};
+    if (!written) return Fail(written.error());
+    context.Wrote(deps_.facts.keys, *written);
+    deps_.uses.Written(meta.key, observed.uses);
+  }
+  for (kube::Event& event : plan.events) deps_.events.Record(std::move(event));
+  return {};
 }
 
 }  // namespace rempart::keys

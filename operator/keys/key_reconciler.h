@@ -1,13 +1,22 @@
-// TenantKey -> a key in the HSM, and the TenantKey's status, which this alone writes.
+// TenantKey -> a key in the HSM, the TenantKey's status, and the ledger's records of its life cycle.
 #pragma once
 
+#include <deque>
 #include <functional>
+#include <map>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "operator/keys/auth/cluster_facts.h"
+#include "operator/keys/key_journal.h"
 #include "operator/keys/key_plan.h"
+#include "operator/keys/key_resolver.h"
 #include "operator/keys/ledger/ledger.h"
 #include "operator/keys/model/key_ring.h"
 #include "operator/keys/model/use_counts.h"
+#include "operator/keys/version_creator.h"
 #include "src/base/clock.h"
 #include "src/kube/api.h"
 #include "src/kube/events.h"
@@ -16,40 +25,51 @@
 
 namespace rempart::keys {
 
-// Thread-safe. What it is given outlives it.
+// All of them outlive the KeyReconciler.
+struct KeyReconcilerDeps {
+  ClusterFacts& facts;
+  KeyRing& ring;
+  KeyResolver& resolver;
+  VersionCreator& creator;
+  KeyJournal& journal;
+  UseCounts& uses;
+  kube::Api& api;
+  kube::EventRecorder& events;
+  Clock& clock;
+  Rules rules;
+  int replica = 0;
+  std::function<void(const LedgerEntry&)> record;  // KeyService::RecordEvent
+  std::function<void(const kube::ObjectKey&)> enqueue;
+};
+
+// Owned by the application, and runs on every replica: all of them compute the same status. Thread-safe.
 class KeyReconciler {
  public:
-  // KeyService::RecordMade
-  using RecordMade = std::function<Status(const LedgerEntry&)>;
-
-  KeyReconciler(ClusterFacts& facts, KeyRing& ring, UseCounts& uses, kube::Api& api, kube::EventRecorder& events,
-                Clock& clock, Rules rules, RecordMade record)
-      : facts_(facts),
-        ring_(ring),
-        uses_(uses),
-        api_(api),
-        events_(events),
-        clock_(clock),
-        rules_(std::move(rules)),
-        record_(std::move(record)) {}
+  // Before the watches begin.
+  explicit KeyReconciler(KeyReconcilerDeps deps);
 
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
 
  private:
-  KeyObservation Observe(const api::TenantKeyPtr& key) const;
-  Status Make(const api::TenantKey& key);
+  Result<kube::Outcome> ReconcileKey(kube::ReconcileContext& context);
+  Result<KeyObservation> Observe(const api::TenantKeyPtr& key);
+  Status NoteDeletion(const kube::ObjectKey& name, const api::TenantKey* key);
+  Result<kube::Outcome> Create(const api::TenantKeyPtr& key);
+  Status WriteStatus(const KeyObservation& observed, KeyPlan plan, kube::ReconcileContext& context);
+  void EnqueueDeferred(const std::string& ns);
 
-  ClusterFacts& facts_;
-  KeyRing& ring_;
-  UseCounts& uses_;
-  kube::Api& api_;
-  kube::EventRecorder& events_;
-  Clock& clock_;
-  const Rules rules_;
-  const RecordMade record_;
+  // A namespace creates one key at a time, so that its thousand new TenantKeys leave workers to the others.
+  struct Creations {
+    bool busy = false;
+    std::deque<std::string> deferred;
+  };
+  const KeyReconcilerDeps deps_;
+  std::mutex mutex_;
+  std::map<std::string, Creations> creations_;                         // by namespace; guarded by mutex_
+  std::map<kube::ObjectKey, std::vector<api::TenantKeyPtr>> deleted_;  // their last states; guarded by mutex_
 };
 
-// `key` wakes the TenantKeys that a change concerns. Before the watches begin.
-void WakeKeys(ClusterFacts& facts, const kube::Waker& key);
+// The record of a version that no client asked this process for.
+LedgerEntry VersionRecord(const std::string& event, const KeyLabel& label);
 
 }  // namespace rempart::keys

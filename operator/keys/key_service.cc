@@ -1,8 +1,6 @@
 // Who asks, whether he may, and what is written of it. key_uses.cc has what is done with keys.
 #include "operator/keys/key_service.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -15,7 +13,8 @@ namespace rempart::keys {
 
 namespace {
 
-constexpr int kMostLogins = 32;  // under way at the same time; each asks the API server
+// Half of the calls that the HSM gets at a time (pkcs11::TokenOptions::threads).
+constexpr int kHsmCallsOfNamespace = 16;
 constexpr std::size_t kMostRole = 128;
 constexpr std::array<std::string_view, 13> kOperations{"login",   "lookup", "renew",   "logout",  "describe",
                                                        "list",    "rotate", "encrypt", "decrypt", "rewrap",
@@ -25,7 +24,14 @@ constexpr std::string_view kRandom = "random";
 }  // namespace
 
 KeyService::KeyService(KeyServiceParts parts, KeyServiceOptions options)
-    : parts_(parts), options_(std::move(options)), probe_(Fail(Error::Transient("the HSM was not asked yet"))) {
+    : parts_(parts),
+      options_(std::move(options)),
+      logins_(parts.api, parts.facts, parts.clock,
+              {options_.audience, options_.rules.check_addresses, options_.login_time}),
+      hsm_calls_(parts.clock, {.per_key = kHsmCallsOfNamespace}),
+      rotations_(parts.clock, {}),
+      lookups_(parts.clock, {}),
+      probe_(Fail(Error::Transient("the HSM was not asked yet"))) {
   Metrics& metrics = parts_.metrics;
   const std::vector<double> buckets{0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5};
   std::vector<std::string_view> operations(kOperations.begin(), kOperations.end());
@@ -44,11 +50,16 @@ KeyService::KeyService(KeyServiceParts parts, KeyServiceOptions options)
   failures_ =
       metrics.GetCounter("rempart_keys_failures_total",
                          "Calls that could not be done: the HSM, the ledger or the API server was not to be had.");
-  const Gauge sessions = metrics.GetGauge("rempart_keys_sessions", "Sessions that have not ended.");
+  const Gauge sessions = metrics.GetGauge("rempart_keys_sessions", "Sessions that this replica has in its cache.");
   metrics.OnCollect([sessions, &all = parts_.sessions] { sessions.Set(static_cast<double>(all.size())); });
 }
 
 void KeyService::Open(Ledger& ledger) { ledger_ = &ledger; }
+
+void KeyService::NoteClosed(const Error& why) {
+  const std::scoped_lock lock(probe_mutex_);
+  closed_ = why.message;
+}
 
 KeyService::Asked::Asked(KeyService& s, const Caller& c, std::string_view name, std::string k)
     : service(s), caller(c), operation(name), key(std::move(k)), begun(s.parts_.clock.Mono()) {}
@@ -61,6 +72,8 @@ KeyService::Asked::~Asked() {
 Status KeyService::Works() const {
   if (ledger_ == nullptr || !parts_.ring.loaded())
     return Fail(Error::Transient("the key service is not ready: its HSM or its ledger is not open yet"));
+  if (Status logins = parts_.sessions.CheckReady(); !logins) return logins;
+  if (Status disk = ledger_.load()->CheckStalled(); !disk) return disk;
   return parts_.facts.Current();
 }
 
@@ -68,6 +81,7 @@ Status KeyService::Ready() {
   {
     const std::scoped_lock lock(probe_mutex_);
     if (!probe_) return probe_;  // it says best why the rest is not there either
+    if (ledger_ == nullptr && !closed_.empty()) return Fail(Error::Transient("the ledger is not open: " + closed_));
   }
   if (Status works = Works(); !works) return works;
   if (ledger_fails_) return Fail(Error::Transient("the ledger cannot be written"));
@@ -87,6 +101,7 @@ void KeyService::Tick(bool ending) {
     }
     probe_ = std::move(answer);
   }
+  rates_.Sweep(parts_.clock.Mono());
   if (ledger_ == nullptr) return;
   if (ledger_fails_) {  // nobody else tries where all traffic goes elsewhere meanwhile
     LedgerEntry entry;
@@ -131,17 +146,18 @@ Status KeyService::Append(const LedgerEntry& entry) {
   return Fail(Error::Transient("it could not be recorded, and so was not done: " + written.error().message));
 }
 
-Status KeyService::RecordMade(const LedgerEntry& entry) {
+Status KeyService::RecordEvent(const LedgerEntry& entry) {
   Status written = Append(entry);
   if (written) return written;
   const std::scoped_lock lock(owed_mutex_);
   owed_.push_back(entry);
+  ++owed_count_;
   return written;
 }
 
 void KeyService::PayOwed() {
   const std::scoped_lock lock(owed_mutex_);
-  while (!owed_.empty() && Append(owed_.front())) owed_.erase(owed_.begin());
+  for (; !owed_.empty() && Append(owed_.front()); --owed_count_) owed_.pop_front();
 }
 
 Status KeyService::AppendOrCount(LedgerEntry entry) {
@@ -167,47 +183,20 @@ Status KeyService::Know(Asked& asked) {
     failures_.Add();
     return works;
   }
-  asked.session = parts_.sessions.Find(asked.caller.token);
+  auto session = parts_.sessions.Find(asked.caller.token, asked.caller.peer);
+  if (!session) {
+    failures_.Add();
+    return Fail(std::move(session).error());
+  }
+  asked.session = *std::move(session);
   if (!asked.session) {
     const std::string why = asked.caller.token.empty() ? "the request has no token: log in first"
-                                                       : "the token is unknown or has ended: log in anew";
+                                                       : "the token is unknown or has expired: log in again";
     return Fail(Refuse(asked, {Reason::kNoSession, Error::Denied(why)}));
   }
   asked.sight = parts_.facts.Look(*asked.session, asked.key);
   if (auto refusal = JudgeSession(*asked.session, asked.caller, asked.sight, options_.rules))
     return Fail(Refuse(asked, *std::move(refusal)));
-  return {};
-}
-
-Status KeyService::Admit(Asked& asked, const std::vector<api::KeyOperation>& needs) {
-  if (Status known = Know(asked); !known) return known;
-  if (auto refusal = JudgeUse(*asked.session, asked.key, needs, asked.sight, options_.rules))
-    return Fail(Refuse(asked, *std::move(refusal)));
-  const api::TenantKey& key = *asked.sight.key;
-  const RegionPtr region = parts_.facts.OwnRegion();
-  const LineChoice choice = ChooseLine(key, parts_.ring.Lines(key.meta.key), region.get());
-  const std::string name = key.meta.key.ToString();
-  switch (choice.answer) {
-    case LineChoice::Answer::kHas:
-      break;
-    case LineChoice::Answer::kMakes:
-      failures_.Add();
-      return Fail(
-          Error::Transient(fmt::format("the key of the TenantKey {} is not made yet: its status says why", name)));
-    case LineChoice::Answer::kWaits:
-      return Fail(Refuse(asked, {Reason::kKeyWaits, Error::Denied(fmt::format(
-                                                        "the TenantKey {} waits for an admin of the region {} to say "
-                                                        "whether it is the key that had this name before",
-                                                        name, options_.rules.region))}));
-  }
-  if (choice.line->algorithm != key.algorithm) {
-    return Fail(
-        Refuse(asked, {Reason::kKeyInvalid,
-                       Error::Denied(fmt::format("the TenantKey {} asks for {}, and the key that it goes on with "
-                                                 "is {}: make it anew with that algorithm",
-                                                 name, ToString(key.algorithm), ToString(choice.line->algorithm)))}));
-  }
-  asked.line = choice.line;
   return {};
 }
 
@@ -219,26 +208,9 @@ Result<Session> KeyService::Login(const std::string& jwt, const std::string& rol
     return Fail(std::move(error));
   };
   if (Status works = Works(); !works) return failed(works.error());
-  struct Counted {
-    explicit Counted(std::atomic<int>& n) : all(n), place(++n) {}
-    ~Counted() { --all; }
-    std::atomic<int>& all;
-    const int place;
-  } const counted(logins_);
-  if (counted.place > kMostLogins) return failed(Error::Transient("too many logins at the same time: try again"));
-
-  auto reviewed = ReviewToken(parts_.api, jwt, options_.audience, options_.login_time * 5 / 8, stop);
+  auto reviewed = logins_.Review(jwt, caller.peer, std::move(stop));
   if (!reviewed && reviewed.error().kind != ErrorKind::kDenied) return failed(reviewed.error());
   if (!reviewed) return Fail(Refuse(asked, {ReasonOfLogin(reviewed.error()), reviewed.error()}));
-
-  // The API server knows the pod; what we watch of it may still be on its way.
-  const auto pod =
-      parts_.facts.AwaitPod({reviewed->ns, reviewed->pod}, reviewed->pod_uid, asked.begun + options_.login_time, stop);
-  if (!pod || (pod->addresses.empty() && options_.rules.check_addresses)) {
-    return failed(Error::Transient(fmt::format("the pod {}/{} is not known here yet, or not its address: try again",
-                                               reviewed->ns, reviewed->pod)));
-  }
-  reviewed->node = pod->node;
   reviewed->role = Printable(role, kMostRole);
   asked.session = std::make_shared<const Session>(*reviewed);
   asked.sight = parts_.facts.Look(*reviewed, "");
@@ -249,16 +221,13 @@ Result<Session> KeyService::Login(const std::string& jwt, const std::string& rol
     return Fail(Refuse(asked, {Reason::kLoginRefused, session.error()}));
   if (!session) return failed(session.error());
   asked.session = *session;
-  if (Status recorded = AppendOrCount(EntryOf(asked, "login")); !recorded) {
-    parts_.sessions.End(**session);
-    return Fail(recorded.error());
-  }
+  if (Status recorded = AppendOrCount(EntryOf(asked, "login")); !recorded) return Fail(recorded.error());
   uses_.find(asked.operation)->second.Add();
   return **session;
 }
 
 Status KeyService::Recognize(const Caller& caller, std::string_view operation) {
-  if (parts_.sessions.Find(caller.token)) return {};
+  if (const auto session = parts_.sessions.Find(caller.token, caller.peer); session && *session) return {};
   const bool known = std::ranges::find(kOperations, operation) != kOperations.end();
   Asked asked(*this, caller, known ? operation : "lookup");
   return Know(asked);
@@ -280,7 +249,7 @@ Result<Session> KeyService::Renew(const Caller& caller, Duration /*wish*/) {
 Status KeyService::Revoke(const Caller& caller) {
   Asked asked(*this, caller, "logout");
   if (Status known = Know(asked); !known) return known;
-  parts_.sessions.End(*asked.session);
+  if (Status revoked = parts_.sessions.Revoke(*asked.session); !revoked) return revoked;
   return AppendOrCount(EntryOf(asked, "logout"));
 }
 
@@ -291,7 +260,7 @@ Result<std::vector<std::string>> KeyService::List(const Caller& caller) {
   for (const api::TenantKeyPtr& key : parts_.facts.KeysOf(asked.session->ns)) {
     Sight sight = asked.sight;
     sight.key = key;
-    sight.workload = parts_.facts.WorkloadOfPod(*sight.pod);
+    sight.workload = parts_.facts.WorkloadOfSession(*asked.session, *sight.pod);
     if (!JudgeUse(*asked.session, key->meta.key.name, {}, sight, options_.rules)) names.push_back(key->meta.key.name);
   }
   return names;

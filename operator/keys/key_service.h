@@ -1,10 +1,11 @@
 // The key service's core: sessions, who may use which key, and the uses themselves, each of them recorded.
 //
-// Start reading here. access.h decides who may, from what cluster_facts.h knows; key_ring.h knows the HSM's keys, hsm.h
-// keeps the HSM, ledger.h the record, and key_plan.h says what a TenantKey's status is. vault_api.h speaks to clients.
+// Start reading here. auth/ decides who may, model/ knows the HSM's keys, ledger/ keeps the audit log, and vault/
+// speaks to clients. version_creator.h creates keys, and key_plan.h says what a TenantKey's status is.
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -15,12 +16,17 @@
 
 #include "operator/keys/auth/access.h"
 #include "operator/keys/auth/cluster_facts.h"
-#include "operator/keys/auth/sessions.h"
+#include "operator/keys/auth/login_reviewer.h"
+#include "operator/keys/auth/sealed_sessions.h"
+#include "operator/keys/key_resolver.h"
 #include "operator/keys/ledger/ledger.h"
+#include "operator/keys/model/fair_queue.h"
 #include "operator/keys/model/key_ring.h"
 #include "operator/keys/model/operations.h"
+#include "operator/keys/model/rate_limiter.h"
 #include "operator/keys/model/use_counts.h"
 #include "operator/keys/repeat_book.h"
+#include "operator/keys/version_creator.h"
 #include "src/base/clock.h"
 #include "src/base/metrics.h"
 #include "src/kube/api.h"
@@ -34,7 +40,9 @@ struct KeyServiceParts {
   kube::Api& api;
   pkcs11::Token& token;
   KeyRing& ring;
-  Sessions& sessions;
+  KeyResolver& resolver;
+  VersionCreator& creator;
+  SealedSessions& sessions;
   UseCounts& uses;
   Clock& clock;
   Metrics& metrics;
@@ -43,8 +51,9 @@ struct KeyServiceParts {
 struct KeyServiceOptions {
   std::string audience = "rempart-keys";  // that login tokens have to be for
   Rules rules;
-  std::chrono::milliseconds login_time{4'000};          // the longest that one takes
-  std::function<void(const kube::ObjectKey&)> changed;  // a TenantKey has another version
+  std::chrono::milliseconds login_time{4'000};  // the longest that one takes
+  bool may_have_replicas = false;
+  std::function<bool()> low_on_space = [] { return false; };  // the ledger's volume
 };
 
 // Metrics: rempart_keys_uses_total{operation}, rempart_keys_refusals_total{reason}, rempart_keys_failures_total,
@@ -55,9 +64,12 @@ class KeyService final : public Operations {
 
   // Until then every call is kTransient. The ledger outlives the service.
   void Open(Ledger& ledger);
-  // That a key was made, which it is by now: where that cannot be written, it is owed, and written as soon as it can
-  // be.
-  Status RecordMade(const LedgerEntry& entry);
+  void NoteClosed(const Error& why);  // the ledger could not be opened; Ready says so
+  // Records what has happened already. If that fails, the record is owed, and Tick writes it as soon as it can.
+  Status RecordEvent(const LedgerEntry& entry);
+  bool owes_records() const { return owed_count_ > 0; }
+  // Repeats within a minute are only counted. An error if the record could not be written.
+  Status AppendOrCount(LedgerEntry entry);
   // To be called every few seconds by one thread: tries the HSM, and writes down what was counted. `ending`: all of it.
   void Tick(bool ending = false);
 
@@ -76,8 +88,7 @@ class KeyService final : public Operations {
   Batch<std::string> Decrypt(const Caller& caller, const std::string& key, const std::vector<Sealed>& items) override;
   Batch<Sealed> Rewrap(const Caller& caller, const std::string& key, const std::vector<Sealed>& items,
                        const std::vector<std::int64_t>& versions) override;
-  Result<DataKey> MakeDataKey(const Caller& caller, const std::string& key, std::size_t bytes,
-                              const std::string& context, bool with_plaintext) override;
+  Result<DataKey> MakeDataKey(const Caller& caller, const std::string& key, const DataKeyRequest& request) override;
   Batch<Signature> Sign(const Caller& caller, const std::string& key, const std::vector<ToSign>& items) override;
   Batch<bool> Verify(const Caller& caller, const std::string& key, const std::vector<ToVerify>& items) override;
   Result<std::string> RandomBytes(const Caller& caller, std::size_t count) override;
@@ -98,7 +109,7 @@ class KeyService final : public Operations {
     const MonoTime begun;
     SessionPtr session;  // as far as it is known
     Sight sight;
-    LinePtr line;  // of the key's versions, once it may be used
+    LineChoice choice;  // the key's versions, once it may be used
   };
   // What was done with each version of a key, and what was refused.
   struct Done {
@@ -112,13 +123,16 @@ class KeyService final : public Operations {
   };
 
   Status Works() const;
-  Status Know(Asked& asked);                                                // whose session it is
-  Status Admit(Asked& asked, const std::vector<api::KeyOperation>& needs);  // that he may use the key
+  Status Know(Asked& asked);  // whose session it is
+  // That the caller may use the key, `uses` times. `version`: the highest that the request names.
+  Status Admit(Asked& asked, const std::vector<api::KeyOperation>& needs, std::int64_t uses, std::int64_t version = 0);
+  Status ChooseKey(Asked& asked, std::int64_t version);
+  Status CheckRates(const Asked& asked, std::int64_t uses);
+  Result<FairQueue::Permit> AwaitTurn(const Asked& asked, FairQueue& queue, int weight = 1);
   Error Refuse(const Asked& asked, Refusal refusal, std::int64_t count = 0);
   Status Record(const Asked& asked, const Done& done);
   Status Append(const LedgerEntry& entry);
   void PayOwed();
-  Status AppendOrCount(LedgerEntry entry);
   LedgerEntry EntryOf(const Asked& asked, std::string event) const;
 
   template <class Out, class Item, class Work>
@@ -126,19 +140,23 @@ class KeyService final : public Operations {
   Result<Versioned<Sealed>> Seal(const Asked& asked, const Plain& item);
   Result<Versioned<std::string>> OpenSealed(const Asked& asked, const Sealed& item);
   Result<KeyDescription> Description(const Asked& asked);
-  Error HsmError(Error error);
+  Error HsmError(Error error, const std::string& label = {});
 
   const KeyServiceParts parts_;
   const KeyServiceOptions options_;
   std::atomic<Ledger*> ledger_ = nullptr;
   std::atomic<bool> ledger_fails_ = false;
   RepeatBook repeats_;
+  LoginReviewer logins_;
+  RateLimiter rates_;
+  FairQueue hsm_calls_, rotations_, lookups_;  // by namespace
   std::mutex owed_mutex_;
-  std::vector<LedgerEntry> owed_;
-  std::atomic<int> logins_ = 0;  // under way
+  std::deque<LedgerEntry> owed_;  // guarded by owed_mutex_
+  std::atomic<std::size_t> owed_count_ = 0;
   mutable std::mutex probe_mutex_;
   bool probed_ = false;
-  Status probe_;  // what the HSM last answered
+  Status probe_;        // what the HSM last answered
+  std::string closed_;  // why the ledger is not open; guarded by probe_mutex_
   std::map<std::string, Counter, std::less<>> uses_;
   std::map<std::string, Histogram, std::less<>> seconds_;
   std::map<Reason, Counter> refusals_;

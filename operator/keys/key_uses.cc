@@ -1,12 +1,11 @@
 // What KeyService does with keys.
 #include <fmt/format.h>
 
-#include <nlohmann/json.hpp>
+#include <algorithm>
+#include <optional>
 #include <utility>
 
-#include "operator/keys/key_plan.h"
 #include "operator/keys/key_service.h"
-#include "src/base/log.h"
 #include "src/crypto/secret.h"
 
 namespace rempart::keys {
@@ -19,18 +18,42 @@ constexpr std::size_t kDigestBytes = 32;
 constexpr std::size_t kMostRandom = 128 * 1024;
 
 Error NoVersion(const Line& line, std::int64_t version) {
+  if (version > 0 && version < line.latest().version)
+    return Error::Invalid(fmt::format("the key has no version {} any more: it is missing from the HSM", version));
   return Error::Invalid(fmt::format("the key has no version {}: its versions are {} to {}", version,
                                     line.versions.front().version, line.latest().version));
+}
+
+// A large request takes half of its namespace's share of the HSM.
+constexpr int kLargeWeight = 8;
+constexpr std::size_t kBytesOfWeight = 8 * 1024;
+
+// The version that an item names, and its size.
+std::pair<std::int64_t, std::size_t> Demand(const Plain& item) { return {item.version, item.bytes.size()}; }
+std::pair<std::int64_t, std::size_t> Demand(const Sealed& item) { return {item.version, item.bytes.size()}; }
+std::pair<std::int64_t, std::size_t> Demand(const ToSign& item) { return {item.version, 0}; }
+std::pair<std::int64_t, std::size_t> Demand(const ToVerify& item) { return {item.signature.version, 0}; }
+
+int WeightOf(std::size_t items, std::size_t bytes) {
+  return static_cast<int>(std::min<std::size_t>(items + bytes / kBytesOfWeight, kLargeWeight));
+}
+
+// The keys that may have made a ciphertext or signature of this version.
+std::vector<const StoredVersion*> KeysOfVersion(const LineChoice& choice, std::int64_t version) {
+  std::vector<const StoredVersion*> keys;
+  for (const LinePtr& line : {choice.line, choice.replaced})
+    if (const StoredVersion* stored = line ? line->Find(version) : nullptr) keys.push_back(stored);
+  return keys;
 }
 
 }  // namespace
 
 // What a caller is told where the HSM did not do it. Only a wrong ciphertext is the caller's own fault.
-Error KeyService::HsmError(Error error) {
+Error KeyService::HsmError(Error error, const std::string& label) {
   if (error.kind == ErrorKind::kInvalid) return error;
   failures_.Add();
-  if (error.kind == ErrorKind::kNotFound) log::Error("the HSM no longer has a key that it had", {{"error", error}});
-  return Error::Transient("the HSM cannot be had now: " + error.message);
+  if (error.kind == ErrorKind::kNotFound) parts_.ring.Remove(label);
+  return Error::Transient("the HSM is unavailable: " + error.message);
 }
 
 Status KeyService::Record(const Asked& asked, const Done& done) {
@@ -58,12 +81,21 @@ Status KeyService::Record(const Asked& asked, const Done& done) {
 template <class Out, class Item, class Work>
 Batch<Out> KeyService::Each(Asked& asked, const std::vector<KeyOperation>& needs, const std::vector<Item>& items,
                             Work work) {
-  if (Status admitted = Admit(asked, needs); !admitted) return Fail(admitted.error());
+  std::int64_t highest = 0;
+  std::size_t bytes = 0;
+  for (const Item& item : items) {
+    highest = std::max(highest, Demand(item).first);
+    bytes += Demand(item).second;
+  }
+  if (Status admitted = Admit(asked, needs, std::ssize(items), highest); !admitted) return Fail(admitted.error());
+  std::optional turn = AwaitTurn(asked, hsm_calls_, WeightOf(items.size(), bytes));
+  if (!*turn) return Fail(turn->error());
   const bool opens = std::ranges::find(needs, KeyOperation::kDecrypt) != needs.end();
   std::vector<Result<Out>> results;
   results.reserve(items.size());
   Done done;
   for (const Item& item : items) {
+    if (!results.empty() && asked.caller.progress) asked.caller.progress();
     Result<Versioned<Out>> one = work(item);
     if (one) {
       ++done.uses[one->version];
@@ -75,28 +107,31 @@ Batch<Out> KeyService::Each(Asked& asked, const std::vector<KeyOperation>& needs
       return Fail(std::move(one).error());
     }
   }
+  turn.reset();  // those who wait for the disk share one write
   if (Status recorded = Record(asked, done); !recorded) return Fail(recorded.error());
   return results;
 }
 
 Result<KeyService::Versioned<Sealed>> KeyService::Seal(const Asked& asked, const Plain& item) {
-  const StoredVersion* version = asked.line->Find(item.version);
-  if (version == nullptr) return Fail(NoVersion(*asked.line, item.version));
+  const StoredVersion* version = asked.choice.line->Find(item.version);
+  if (version == nullptr) return Fail(NoVersion(*asked.choice.line, item.version));
   auto bytes = parts_.token.Encrypt(version->label, item.bytes, Bound(version->label, item.context, item.associated));
-  if (!bytes) return Fail(HsmError(std::move(bytes).error()));
+  if (!bytes) return Fail(HsmError(std::move(bytes).error(), version->label));
   return Versioned<Sealed>{{std::move(*bytes), version->version, {}, {}}, version->version};
 }
 
 Result<KeyService::Versioned<std::string>> KeyService::OpenSealed(const Asked& asked, const Sealed& item) {
-  const StoredVersion* version = item.version == 0 ? nullptr : asked.line->Find(item.version);
-  if (version == nullptr) return Fail(NoVersion(*asked.line, item.version));
-  auto bytes = parts_.token.Decrypt(version->label, item.bytes, Bound(version->label, item.context, item.associated));
-  if (bytes) return Versioned<std::string>{std::move(*bytes), version->version};
-  if (bytes.error().kind != ErrorKind::kInvalid) return Fail(HsmError(std::move(bytes).error()));
+  const auto keys = KeysOfVersion(asked.choice, item.version);
+  if (item.version == 0 || keys.empty()) return Fail(NoVersion(*asked.choice.line, item.version));
+  for (const StoredVersion* key : keys) {
+    auto bytes = parts_.token.Decrypt(key->label, item.bytes, Bound(key->label, item.context, item.associated));
+    if (bytes) return Versioned<std::string>{std::move(*bytes), item.version};
+    if (bytes.error().kind != ErrorKind::kInvalid) return Fail(HsmError(std::move(bytes).error(), key->label));
+  }
   return Fail(Error::Invalid(fmt::format(
       "version {} of the key {} did not make this ciphertext, or not with this context and associated data: "
       "give those that it was encrypted with",
-      version->version, asked.sight.key->meta.key.ToString())));
+      item.version, asked.sight.key->meta.key.ToString())));
 }
 
 Batch<Sealed> KeyService::Encrypt(const Caller& caller, const std::string& key, const std::vector<Plain>& items) {
@@ -127,35 +162,33 @@ Batch<Sealed> KeyService::Rewrap(const Caller& caller, const std::string& key, c
                       });
 }
 
-Result<DataKey> KeyService::MakeDataKey(const Caller& caller, const std::string& key, std::size_t bytes,
-                                        const std::string& context, bool with_plaintext) {
+Result<DataKey> KeyService::MakeDataKey(const Caller& caller, const std::string& key, const DataKeyRequest& request) {
   Asked asked(*this, caller, "datakey", key);
-  if (Status admitted = Admit(asked, {KeyOperation::kEncrypt}); !admitted) return Fail(admitted.error());
-  if (bytes != 16 && bytes != 32 && bytes != 64) {
-    return Fail(Refuse(asked, {Reason::kBadRequest,
-                               Error::Invalid(fmt::format("a data key has 128, 256 or 512 bits, not {}", 8 * bytes))}));
-  }
-  auto random = parts_.token.RandomBytes(bytes);
-  if (!random) return Fail(HsmError(std::move(random).error()));
-  Plain plain{std::move(*random), context, {}, 0};
-  auto wrapped = Seal(asked, plain);
-  DataKey made;
-  if (with_plaintext) made.plaintext = plain.bytes;
-  crypto::WipeBytes(plain.bytes);
-  if (!wrapped) return Fail(std::move(wrapped).error());
-  if (Status recorded = Record(asked, {{{wrapped->version, 1}}, {}}); !recorded) return Fail(recorded.error());
-  made.wrapped = std::move(wrapped->value);
-  return made;
+  const std::vector<Plain> wanted{{{}, request.context, request.associated, request.version}};
+  auto made = Each<DataKey>(asked, {KeyOperation::kEncrypt}, wanted, [&](Plain plain) -> Result<Versioned<DataKey>> {
+    if (request.bytes != 16 && request.bytes != 32 && request.bytes != 64)
+      return Fail(Error::Invalid(fmt::format("a data key has 128, 256 or 512 bits, not {}", 8 * request.bytes)));
+    auto random = parts_.token.RandomBytes(request.bytes);
+    if (!random) return Fail(HsmError(std::move(random).error()));
+    plain.bytes = *std::move(random);
+    auto wrapped = Seal(asked, plain);
+    std::string plaintext = wrapped && request.with_plaintext ? plain.bytes : "";
+    crypto::WipeBytes(plain.bytes);
+    if (!wrapped) return Fail(std::move(wrapped).error());
+    return Versioned<DataKey>{{std::move(plaintext), std::move(wrapped->value)}, wrapped->version};
+  });
+  if (!made) return Fail(std::move(made).error());
+  return std::move(made->front());
 }
 
 Batch<Signature> KeyService::Sign(const Caller& caller, const std::string& key, const std::vector<ToSign>& items) {
   Asked asked(*this, caller, "sign", key);
   return Each<Signature>(asked, {KeyOperation::kSign}, items, [&](const ToSign& item) -> Result<Versioned<Signature>> {
-    const StoredVersion* version = asked.line->Find(item.version);
-    if (version == nullptr) return Fail(NoVersion(*asked.line, item.version));
+    const StoredVersion* version = asked.choice.line->Find(item.version);
+    if (version == nullptr) return Fail(NoVersion(*asked.choice.line, item.version));
     if (item.digest.size() != kDigestBytes) return Fail(Error::Invalid("the digest to sign has to have 32 bytes"));
     auto bytes = parts_.token.Sign(version->label, item.digest);
-    if (!bytes) return Fail(HsmError(std::move(bytes).error()));
+    if (!bytes) return Fail(HsmError(std::move(bytes).error(), version->label));
     return Versioned<Signature>{{std::move(*bytes), version->version}, version->version};
   });
 }
@@ -164,11 +197,15 @@ Batch<Signature> KeyService::Sign(const Caller& caller, const std::string& key, 
 Batch<bool> KeyService::Verify(const Caller& caller, const std::string& key, const std::vector<ToVerify>& items) {
   Asked asked(*this, caller, "verify", key);
   return Each<bool>(asked, {KeyOperation::kVerify}, items, [&](const ToVerify& item) -> Result<Versioned<bool>> {
-    const StoredVersion* version = asked.line->Find(item.signature.version);
-    if (version == nullptr) return Fail(NoVersion(*asked.line, item.signature.version));
-    const auto public_key = parts_.ring.PublicKeyOf(version->label);
-    if (!public_key) return Fail(HsmError(public_key.error()));
-    return Versioned<bool>{(*public_key)->VerifyDigest(item.digest, item.signature.bytes), version->version};
+    const auto keys = KeysOfVersion(asked.choice, item.signature.version);
+    if (keys.empty()) return Fail(NoVersion(*asked.choice.line, item.signature.version));
+    bool valid = false;
+    for (const StoredVersion* one : keys) {
+      const auto public_key = parts_.ring.PublicKeyOf(one->label);
+      if (!public_key) return Fail(HsmError(public_key.error(), one->label));
+      valid = valid || (*public_key)->VerifyDigest(item.digest, item.signature.bytes);
+    }
+    return Versioned<bool>{valid, keys.front()->version};
   });
 }
 
@@ -179,6 +216,9 @@ Result<std::string> KeyService::RandomBytes(const Caller& caller, std::size_t co
     return Fail(Refuse(asked, {Reason::kBadRequest,
                                Error::Invalid(fmt::format("1 to {} random bytes are given at once", kMostRandom))}));
   }
+  if (Status allowed = CheckRates(asked, 1); !allowed) return Fail(allowed.error());
+  const auto turn = AwaitTurn(asked, hsm_calls_, WeightOf(1, count));
+  if (!turn) return Fail(turn.error());
   auto bytes = parts_.token.RandomBytes(count);
   if (!bytes) return Fail(HsmError(std::move(bytes).error()));
   // No key is used, and any pod may ask: one record a minute is enough.
@@ -193,8 +233,8 @@ Result<KeyDescription> KeyService::Description(const Asked& asked) {
   description.name = key.meta.key.name;
   description.algorithm = ToString(key.algorithm);
   for (const KeyOperation operation : key.operations) description.operations.emplace_back(ToString(operation));
-  description.latest_version = asked.line->latest().version;
-  for (const StoredVersion& version : asked.line->versions) {
+  description.latest_version = asked.choice.line->latest().version;
+  for (const StoredVersion& version : asked.choice.line->versions) {
     KeyVersion& told = description.versions.emplace_back();
     told.version = version.version;
     told.created = version.created;
@@ -208,30 +248,31 @@ Result<KeyDescription> KeyService::Description(const Asked& asked) {
 
 Result<KeyDescription> KeyService::Describe(const Caller& caller, const std::string& key) {
   Asked asked(*this, caller, "describe", key);
-  if (Status admitted = Admit(asked, {}); !admitted) return Fail(admitted.error());
+  if (Status admitted = Admit(asked, {}, 0); !admitted) return Fail(admitted.error());
   return Description(asked);
 }
 
 Result<KeyDescription> KeyService::Rotate(const Caller& caller, const std::string& key) {
   Asked asked(*this, caller, "rotate", key);
-  if (Status admitted = Admit(asked, {KeyOperation::kRotate}); !admitted) return Fail(admitted.error());
-  const kube::ObjectKey name = asked.sight.key->meta.key;
-  if (const std::int64_t told = ToldVersion(*asked.sight.key, options_.rules.region);
-      told > asked.line->latest().version) {
+  if (Status admitted = Admit(asked, {KeyOperation::kRotate}, 1); !admitted) return Fail(admitted.error());
+  const auto turn = AwaitTurn(asked, rotations_);
+  if (!turn) return Fail(turn.error());
+  const kube::ObjectKey& name = asked.sight.key->meta.key;
+  // The watch has probably seen the rotations that this one waited for.
+  const api::TenantKeyPtr cached = parts_.facts.keys.Get(name);
+  auto label =
+      parts_.creator.Rotate(cached && cached->meta.uid == asked.sight.key->meta.uid ? cached : asked.sight.key);
+  if (!label && label.error().kind == ErrorKind::kInvalid && label.error().http_status == 0)
+    return Fail(Refuse(asked, {Reason::kBadRequest, std::move(label).error()}));
+  if (!label) {
     failures_.Add();
-    return Fail(Error::Transient(fmt::format(
-        "the HSM does not have version {} of the key {}: none is made before it is back", told, name.ToString())));
+    return Fail(Error::Transient("the key was not rotated: " + label.error().message));
   }
-  auto line = parts_.ring.MakeVersion(name, asked.line->id, asked.line->algorithm);
-  if (!line && line.error().kind == ErrorKind::kInvalid)
-    return Fail(Refuse(asked, {Reason::kBadRequest, std::move(line).error()}));
-  if (!line && line.error().kind == ErrorKind::kConflict) return Fail(Error::Transient(line.error().message));
-  if (!line) return Fail(HsmError(std::move(line).error()));
-  asked.line = std::move(*line);
   LedgerEntry entry = EntryOf(asked, "key-made");
-  entry.version = asked.line->latest().version;
-  if (options_.changed) options_.changed(name);
-  if (Status written = RecordMade(entry); !written) return Fail(written.error());
+  entry.version = label->version;
+  if (Status written = RecordEvent(entry); !written) return Fail(written.error());
+  for (const LinePtr& line : parts_.ring.Lines(name))
+    if (line->id == label->line) asked.choice.line = line;
   uses_.find(asked.operation)->second.Add();
   return Description(asked);
 }

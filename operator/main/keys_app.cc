@@ -1,28 +1,26 @@
 #include "operator/main/keys_app.h"
 
-#include <atomic>
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "operator/keys/admin/admin_api.h"
+#include "operator/keys/admin/staged_restore.h"
 #include "operator/keys/auth/cluster_facts.h"
-#include "operator/keys/auth/sessions.h"
+#include "operator/keys/auth/revocations.h"
 #include "operator/keys/hsm/hsm.h"
 #include "operator/keys/key_reconciler.h"
 #include "operator/keys/key_service.h"
-#include "operator/keys/ledger/ledger.h"
-#include "operator/keys/ledger/ledger_key.h"
-#include "operator/keys/model/key_label.h"
-#include "operator/keys/model/key_ring.h"
-#include "operator/keys/model/use_counts.h"
 #include "operator/keys/vault/vault_api.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
-#include "src/crypto/digest.h"
-#include "src/crypto/public_key.h"
 #include "src/crypto/tokens.h"
 #include "src/daemon/cluster_client.h"
 #include "src/daemon/process.h"
@@ -32,12 +30,15 @@
 #include "src/kube/events.h"
 #include "src/kube/queue.h"
 #include "src/kube/runner.h"
+#include "src/pkcs11/token_files.h"
 
 namespace rempart {
 namespace {
 
-constexpr Duration kLook = std::chrono::seconds(2);   // at the HSM, and at what is not open yet
-constexpr Duration kCount = std::chrono::minutes(1);  // how often uses are written into statuses
+constexpr Duration kLook = std::chrono::seconds(2);     // at the HSM, and at what is not open yet
+constexpr Duration kRefresh = std::chrono::minutes(1);  // of the HSM's keys, and of uses in statuses
+constexpr std::chrono::milliseconds kAfterHsm{250};     // a request gets the HSM's deadline and this
+constexpr std::chrono::milliseconds kLoginTime{4'000};
 constexpr int kWorkers = 4;
 constexpr Duration kStuck = std::chrono::minutes(5);  // the HSM's module: then another process is to try
 // Of request bodies under way: one of the largest. Each takes nine times its size while it is worked on, and the
@@ -58,59 +59,83 @@ class LastLook final : public kube::ReconcileContext {
 
 class KeysApp {
  public:
-  KeysApp(const KeysOptions& options, Clock& clock, Random& random, kube::Api& api, Metrics& metrics)
+  KeysApp(const KeysOptions& options, Clock& clock, Random& random, const ClusterClient& cluster,
+          keys::Archiver& archiver, Metrics& metrics)
       : options_(options),
+        region_(options.rules.region),
+        replica_(options.replica.value_or(0)),
         clock_(clock),
         random_(random),
-        api_(api),
+        api_(*cluster.api),
+        archiver_(archiver),
         metrics_(metrics),
-        facts_(options.rules.region, clock),
+        facts_(region_, clock),
         hsm_(options.hsm, options.pin_file, options.state_dir + "/refused-pin", pkcs11::OpenToken, clock),
-        ring_(hsm_, options.rules.region, clock),
-        sessions_(clock, crypto::SecretBytes),
+        ring_(hsm_, region_, clock,
+              [this](const keys::KeyLabel& label, bool present) { NoteVersion(label, present ? "" : "key-missing"); }),
+        resolver_(facts_, ring_, api_, region_),
+        creator_(
+            {resolver_, ring_, hsm_, api_, clock, random, region_, [this] { return HasOtherReplicas(); },
+             [this](const keys::KeyLabel& label, bool abandoned) { NoteVersion(label, abandoned ? "key-made" : ""); }}),
+        journal_(options.state_dir + "/tenant-keys", region_),
+        revocations_(options.replica ? keys::MakeConfigMapRevocations(api_, cluster.ns, region_, clock, random, metrics)
+                                     : keys::MakeFileRevocations(options.state_dir, clock)),
+        sessions_(hsm_, region_, *revocations_, clock, crypto::SecretBytes),
         queue_(clock, random, metrics),
         runner_(queue_, clock, random, metrics),
-        events_(api, clock, random, metrics, "rempart.dev/keys", ProcessIdentity(random)),
-        service_({facts_, api, hsm_, ring_, sessions_, uses_, clock, metrics},
+        events_(api_, clock, random, metrics, "rempart.dev/keys", ProcessIdentity(random)),
+        service_({facts_, api_, hsm_, ring_, resolver_, creator_, sessions_, uses_, clock, metrics},
                  {.audience = options.audience,
                   .rules = options.rules,
-                  .changed = [this](const kube::ObjectKey& key) { wake_->Now(key); }}),
-        reconciler_(facts_, ring_, uses_, api, events_, clock, options.rules,
-                    [this](const keys::LedgerEntry& entry) { return service_.RecordMade(entry); }) {
+                  .login_time = kLoginTime,
+                  // Another replica may have started since the last refresh.
+                  .may_have_replicas = options.replica.has_value(),
+                  .low_on_space = [this] { return archiver_.low_on_space(); }}),
+        reconciler_({facts_, ring_, resolver_, creator_, journal_, uses_, api_, events_, clock, options.rules, replica_,
+                     [this](const keys::LedgerEntry& entry) { (void)service_.RecordEvent(entry); },
+                     [this](const kube::ObjectKey& key) { wake_->Now(key); }}) {
     wake_ = runner_.AddController(
         {"tenantkey", [this](kube::ReconcileContext& context) { return reconciler_.Reconcile(context); }});
-    keys::WakeKeys(facts_, *wake_);
+    for (const kube::ObjectKey& key : journal_.Names()) wake_->Now(key);  // it may have been deleted meanwhile
     facts_.pods.AddListener([this](const keys::PodPtr& before, const keys::PodPtr& after) {
       if (before && (!after || after->meta.uid != before->meta.uid)) sessions_.EndPod(before->meta.uid);
     });
   }
 
-  int Run(const std::stop_token& stop) {
+  // The exit code; nothing if a backup was staged, and the service is to start again with it.
+  std::optional<int> Run(const std::stop_token& stop) {
+    const std::stop_callback forward(stop, [this] { serving_.request_stop(); });
     const auto servers = ServeHealthAndMetrics(
         options_, [this] { return Awaited(); }, metrics_);
     if (!servers) return CannotListen(servers.error());
-    keys::VaultApi vault(service_, clock_, random_, {.version = VersionText(), .cluster = options_.rules.region});
-    auto clients = Listen(vault);
+    const keys::VaultApi vault(service_, clock_, random_, {.version = VersionText(), .cluster = region_});
+    keys::AdminApi admin = MakeAdminApi();
+    auto clients = Listen(vault, admin);
     if (!clients) return CannotListen(clients.error());
-    log::Info("serving keys", {{"region", options_.rules.region}, {"port", (*clients)->port()}});
+    log::Info("serving keys", {{"region", region_}, {"port", (*clients)->port()}});
     if (!options_.rules.check_addresses) log::Warn("tokens are taken from any address (--check-addresses=false)");
 
     std::stop_source working;  // what was done last is still written
     std::vector<std::jthread> threads;
     threads.emplace_back([this, token = working.get_token()] { facts_.Watch(api_, random_, metrics_, token); });
     threads.emplace_back([this, token = working.get_token()] { events_.Run(token); });
+    threads.emplace_back([this, token = working.get_token()] { revocations_->Run(token); });
     threads.emplace_back([this, token = working.get_token()] {
       if (facts_.AwaitSynced(token)) runner_.Run(kWorkers, token);
     });
-    const bool asked = Maintain(stop);
+    const bool asked = Maintain(serving_.get_token());
 
+    (*clients)->Drain(stop.stop_requested() ? options_.shutdown_delay : std::chrono::milliseconds(0));
     clients->reset();  // nobody is answered from here on
-    service_.Tick(true);
+    archiving_ = {};
     queue_.ShutDown();
     working.request_stop();
     threads.clear();  // joins
+    if (options_.replica && ledger_) (void)RefreshReplicas();
+    Tick(true);
     WriteUses();
-    return asked ? 0 : 1;
+    if (!asked) return 1;
+    return stop.stop_requested() ? std::optional(0) : std::nullopt;
   }
 
  private:
@@ -119,47 +144,88 @@ class KeysApp {
     return 1;
   }
 
-  Result<std::unique_ptr<http::Service>> Listen(keys::VaultApi& vault) {
+  keys::AdminApi MakeAdminApi() {
+    const auto has_tenant_keys = [this]() -> Result<bool> {
+      if (!ring_.loaded()) return Fail(Error::Transient("the HSM's keys are not listed yet"));
+      return !ring_.empty();
+    };
+    const auto namespace_created = [this](const std::string& name) {
+      const auto ns = facts_.namespaces.Get({"", name});
+      return ns ? std::optional(ns->meta.created) : std::nullopt;
+    };
+    return {{.api = api_,
+             .clock = clock_,
+             .record = [this](keys::LedgerEntry entry) { return service_.AppendOrCount(std::move(entry)); },
+             .while_unchanged = [this](const std::function<void()>& read) { hsm_.WhileUnchanged(read); },
+             .has_tenant_keys = has_tenant_keys,
+             .namespace_created = namespace_created,
+             .replicas = [this] { return Replicas(); },
+             .restart = [this] { serving_.request_stop(); }},
+            {.region = region_,
+             .audience = options_.audience,
+             .state_dir = options_.state_dir,
+             .token_label = options_.hsm.label,
+             .token_folder = pkcs11::TokenFiles().folder(),
+             .embedded_hsm = options_.hsm.module.ends_with("/libsofthsm2.so"),
+             .replica = replica_}};
+  }
+
+  Result<std::unique_ptr<http::Service>> Listen(const keys::VaultApi& vault, keys::AdminApi& admin) {
     http::ServiceOptions options;
     options.address = options_.listen;
     options.certificate_file = options_.certificate_file;
     options.key_file = options_.certificate_key_file;
     options.error_body = keys::VaultApi::ErrorBody;
+    options.group_of = [this](const std::string& peer) { return facts_.NamespaceOfAddress(peer); };
     options.limits.bodies_bytes = kBodies;
+    options.limits.connections = options_.max_connections;
+    options.limits.handler_time = std::max(options_.hsm.deadline, kLoginTime) + kAfterHsm;
+    // A thread that calls the HSM itself spares two switches between threads. If it hangs, the server answers for it
+    // after handler_time; a shorter --hsm-deadline needs the Token's own threads.
+    const bool calls_hsm = options_.hsm.deadline >= kLoginTime;
     return http::Service::Listen(
         std::move(options),
-        [&vault](const http::ServiceRequest& request, std::stop_token ending) {
+        [&vault, &admin, calls_hsm](const http::ServiceRequest& request, std::stop_token ending) {
+          if (keys::AdminApi::Matches(request.target)) return admin.Answer(request, ending);
+          std::optional<pkcs11::MayHang> inline_calls;
+          if (calls_hsm) inline_calls.emplace();
           return vault.Answer(request, std::move(ending));
         },
         metrics_);
   }
 
   std::string Awaited() {
+    if (serving_.stop_requested()) return "nothing: it is shutting down";
     const Status ready = service_.Ready();
     return ready ? "" : "what keys need: " + ready.error().message;
   }
 
   // Until it is stopped; false where only another process can go on.
   bool Maintain(const std::stop_token& stop) {
-    MonoTime counted = clock_.Mono();
+    MonoTime refreshed = clock_.Mono();
     do {
       if (const Duration stuck = hsm_.Stuck(); stuck > kStuck) {
-        log::Error(
-            "calls to the HSM do not come back, and no other gets through: ending, so that another process begins",
-            {{"for", FormatDuration(stuck)}});
-        return false;
+        log::Error("calls to the HSM hang, and no other gets through; exiting to connect again",
+                   {{"for", FormatDuration(stuck)}});
+        std::quick_exit(1);  // threads of requests may hang in there, and cannot be joined
       }
       if (facts_.restored()) {
-        log::Error("who may use a key is of another past now: ending, so that another process begins");
+        log::Error("etcd was restored from a backup; exiting to reload access data");
         return false;
       }
       if (hsm_.Keep()) Open();
-      service_.Tick();
-      if (clock_.Mono() - counted < kCount) continue;
-      counted = clock_.Mono();
-      for (const kube::ObjectKey& key : uses_.Close()) wake_->Now(key);
+      Tick(false);
+      if (clock_.Mono() - refreshed < kRefresh) continue;
+      refreshed = clock_.Mono();
+      Refresh();
     } while (clock_.SleepFor(kLook, stop));
     return true;
+  }
+
+  void Tick(bool ending) {
+    service_.Tick(ending);
+    if (!ledger_ || service_.owes_records()) return;
+    if (const Status saved = journal_.Save(); !saved) Say("cannot save the list of TenantKeys", saved.error());
   }
 
   // What needs the HSM once, and is then there.
@@ -169,50 +235,56 @@ class KeysApp {
         return Say("the HSM's keys cannot be listed yet", loaded.error());
       for (const api::TenantKeyPtr& key : facts_.keys.List()) wake_->Now(key->meta.key);
     }
+    if (const Status loaded = sessions_.loaded() ? Status() : sessions_.Load(); !loaded)
+      return Say("the key for logins cannot be loaded yet", loaded.error());
     if (ledger_) return;
-    if (const Status opened = OpenLedger(); !opened) return Say("the ledger cannot be opened yet", opened.error());
+    auto ledger = OpenServiceLedger(options_.ledger, options_.state_dir, region_, replica_, hsm_, clock_, metrics_);
+    if (!ledger) {
+      service_.NoteClosed(ledger.error());
+      return Say("the ledger cannot be opened yet", ledger.error());
+    }
+    ledger_ = *std::move(ledger);
     said_.clear();
+    (void)RefreshReplicas();
+    service_.Open(*ledger_);
+    archiving_ = std::jthread([this](const std::stop_token& token) { archiver_.Run(*ledger_, token); });
+  }
+
+  // Finds what others changed in the HSM: admins with the vendor's tools, and other replicas.
+  void Refresh() {
+    for (const kube::ObjectKey& key : uses_.Close()) wake_->Now(key);
+    facts_.Sweep();
+    revocations_->Sweep(
+        [this](const kube::ObjectKey& pod, const std::string& uid) { return facts_.PodMayExist(pod, uid); });
+    if (!ring_.loaded()) return;
+    Status listed = ring_.Load();
+    if (listed) listed = sessions_.Load();
+    if (listed && ledger_ && options_.replica) listed = RefreshReplicas();
+    if (!listed) Say("the HSM's keys cannot be listed", listed.error());
+  }
+
+  Status RefreshReplicas() {
+    const auto replicas = ListReplicas(hsm_, region_);
+    if (!replicas) return Fail(replicas.error());
+    ledger_->SetReplicas(*replicas);
+    const std::scoped_lock lock(replicas_mutex_);
+    replicas_ = *replicas;
+    return {};
+  }
+  std::vector<int> Replicas() const {
+    const std::scoped_lock lock(replicas_mutex_);
+    return replicas_;
+  }
+  bool HasOtherReplicas() const { return replica_ > 0 || Replicas().size() > 1; }
+
+  // `event`: what the ledger is to say of it, or "".
+  void NoteVersion(const keys::KeyLabel& label, const std::string& event) {
+    if (!event.empty()) (void)service_.RecordEvent(keys::VersionRecord(event, label));
+    wake_->Now({label.ns, label.name});
   }
 
   void Say(const char* what, const Error& error) {
     if (std::exchange(said_, error.message) != error.message) log::Error(what, {{"error", error}});
-  }
-
-  Result<crypto::PublicKey> LedgerKey(const std::string& label) {
-    auto der = hsm_.PublicKey(label);
-    if (!der && der.error().kind == ErrorKind::kNotFound) {
-      if (Status made = hsm_.Make(label, pkcs11::KeyType::kEcP256); !made) return Fail(std::move(made).error());
-      log::Info("a key that signs the ledger was made in the HSM");
-      der = hsm_.PublicKey(label);
-    }
-    if (!der) return Fail(std::move(der).error());
-    return crypto::PublicKey::FromDer(*der);
-  }
-
-  Status OpenLedger() {
-    const std::string label = keys::LedgerKeyLabel(options_.rules.region);
-    const auto key = LedgerKey(label);
-    if (!key) return Fail(key.error());
-    // For whoever verifies the ledger, see docs/ledger.md.
-    const auto file = keys::WriteLedgerKey(options_.state_dir, *key);
-    if (!file) return Fail(file.error());
-    keys::LedgerOptions options;
-    options.folder = options_.state_dir + "/ledger";
-    options.sign = [this, label](std::string_view text) { return hsm_.Sign(label, crypto::Sha256(text)); };
-    options.key_id = key->id();
-    auto ledger = keys::Ledger::Open(std::move(options), clock_, metrics_);
-    if (!ledger) return Fail(std::move(ledger).error());
-    keys::LedgerEntry start;
-    start.event = "start";
-    start.region = options_.rules.region;
-    if (Status written = (*ledger)->Append(start); !written) return written;
-    ledger_ = std::move(*ledger);
-    log::Info("the ledger is open", {{"folder", options_.state_dir + "/ledger"},
-                                     {"last", ledger_->head().number},
-                                     {"key", key->id()},
-                                     {"key_file", *file}});
-    service_.Open(*ledger_);
-    return {};
   }
 
   void WriteUses() {
@@ -223,14 +295,22 @@ class KeysApp {
   }
 
   const KeysOptions& options_;
+  const std::string& region_;
+  const int replica_;
   Clock& clock_;
   Random& random_;
   kube::Api& api_;
+  keys::Archiver& archiver_;
   Metrics& metrics_;
+  std::stop_source serving_;
   keys::ClusterFacts facts_;
   keys::Hsm hsm_;
   keys::KeyRing ring_;
-  keys::Sessions sessions_;
+  keys::KeyResolver resolver_;
+  keys::VersionCreator creator_;
+  keys::KeyJournal journal_;
+  const std::unique_ptr<keys::Revocations> revocations_;
+  keys::SealedSessions sessions_;
   keys::UseCounts uses_;
   std::optional<kube::Waker> wake_;
   kube::Queue queue_;
@@ -239,20 +319,37 @@ class KeysApp {
   std::unique_ptr<keys::Ledger> ledger_;  // before the service, which writes into it
   keys::KeyService service_;
   keys::KeyReconciler reconciler_;
+  std::jthread archiving_;
+  mutable std::mutex replicas_mutex_;
+  std::vector<int> replicas_;  // guarded by replicas_mutex_
   std::string said_;
 };
+
+std::optional<int> RunKeysOnce(const KeysOptions& options, Clock& clock, Random& random, const std::stop_token& stop) {
+  const auto fail = [](const char* what, const Error& error) {
+    log::Error(what, {{"error", error}});
+    return 1;
+  };
+  Metrics metrics;
+  const auto cluster = ConnectToCluster("rempart-keys", options.kubeconfig, options.context, clock, random, metrics);
+  if (!cluster) return fail("cannot set up the client of the API server", cluster.error());
+  if (const Status restored = keys::ApplyStagedRestore(options.state_dir, pkcs11::TokenFiles().folder()); !restored)
+    return fail("cannot restore the backup", restored.error());
+  const auto archiver = MakeArchiver(options.archive, options.state_dir, options.rules.region,
+                                     options.replica.value_or(0), clock, metrics);
+  if (!archiver) return fail("cannot set up the ledger's archive", archiver.error());
+  return KeysApp(options, clock, random, *cluster, **archiver, metrics).Run(stop);
+}
 
 }  // namespace
 
 int RunKeys(const KeysOptions& options, Clock& clock, Random& random, std::stop_token stop) {
   log::Info("rempart-keys", {{"version", VersionText()}});
-  Metrics metrics;
-  const auto cluster = ConnectToCluster("rempart-keys", options.kubeconfig, options.context, clock, random, metrics);
-  if (!cluster) {
-    log::Error("cannot set up the client of the API server", {{"error", cluster.error()}});
-    return 1;
+  http::RaiseDescriptorLimit();
+  for (;;) {
+    if (const auto code = RunKeysOnce(options, clock, random, stop)) return *code;
+    log::Info("restarting with the restored token");
   }
-  return KeysApp(options, clock, random, *cluster->api, metrics).Run(stop);
 }
 
 }  // namespace rempart

@@ -1,6 +1,7 @@
 #include "operator/main/keys_options.h"
 
 #include <CLI/CLI.hpp>
+#include <charconv>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -29,7 +30,8 @@ constexpr const char* kAbout =
     R"(Serves the region's TenantKeys over HTTPS, as Vault's transit engine does.
 
 It needs the region's name, a certificate, and an HSM: a PKCS#11 module, the label of a token, and a file with its PIN.
-The HSM may be away at the start and come later; it is not ready until then. One process an HSM token and state folder.
+The HSM may be away at the start and come later; it is not ready until then. Replicas share a network HSM; each has
+its own --replica and --state-dir.
 )";
 
 const std::map<std::string, pkcs11::IvSource> kIvSources{{"ours", pkcs11::IvSource::kOurs},
@@ -69,6 +71,28 @@ void AddServing(CLI::App& app, KeysOptions& options) {
       ->capture_default_str();
 }
 
+void AddReplica(CLI::App& app, KeysOptions& options, std::string& replica, std::string& delay) {
+  app.add_option("--replica", replica,
+                 "This replica's number, or a pod name that ends in it. Revoked logins are then kept in ConfigMaps")
+      ->envname("REMPART_REPLICA");
+  app.add_option("--shutdown-delay", delay, "How long to serve on after SIGTERM while unready, up to 15s")
+      ->envname("REMPART_SHUTDOWN_DELAY")
+      ->capture_default_str();
+  app.add_option("--max-connections", options.max_connections, "Open connections of clients")
+      ->envname("REMPART_MAX_CONNECTIONS")
+      ->capture_default_str()
+      ->check(CLI::Range(16, 65536));
+}
+
+// "2", or "rempart-keys-2" as a StatefulSet names its pods.
+std::optional<int> ParseOrdinal(std::string_view text) {
+  text.remove_prefix(text.starts_with('-') ? 0 : text.rfind('-') + 1);
+  int ordinal = -1;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ordinal);
+  if (error != std::errc() || end != text.data() + text.size() || ordinal < 0 || ordinal > 99) return std::nullopt;
+  return ordinal;
+}
+
 void AddHsm(CLI::App& app, KeysOptions& options, std::string& deadline) {
   app.add_option("--hsm-module", options.hsm.module, "PKCS#11 module of the HSM's vendor")
       ->envname("REMPART_HSM_MODULE")
@@ -105,13 +129,16 @@ Parsed<KeysOptions> ParseKeysOptions(int argc, const char* const* argv) {
   }
 
   KeysOptions options;
-  options.hsm.module = "/usr/lib/softhsm/libsofthsm2.so";
+  options.hsm.module = kSoftHsmModule;
   options.hsm.label = "rempart";
-  std::string deadline = "4s";
+  std::string deadline = "4s", replica, delay = "0s";
   CLI::App app(kAbout, std::string(kName) + " serve");
   PrepareCommandLine(app);
   AddServing(app, options);
   AddHsm(app, options, deadline);
+  AddReplica(app, options, replica, delay);
+  AddLedgerFlags(app, options.ledger);
+  AddArchiveFlags(app, options.archive);
   AddClusterOptions(app, options);
   AddListeningOptions(app, options);
   AddLogOptions(app, options);
@@ -121,6 +148,14 @@ Parsed<KeysOptions> ParseKeysOptions(int argc, const char* const* argv) {
   if (!longest || *longest < std::chrono::milliseconds(100) || *longest > std::chrono::seconds(30))
     return End("--hsm-deadline: give a time from 100ms to 30s, like 4s\nSee --help.\n", 2);
   options.hsm.deadline = std::chrono::duration_cast<std::chrono::milliseconds>(*longest);
+  const auto shutdown_delay = ParseDuration(delay);
+  if (!shutdown_delay || *shutdown_delay > std::chrono::seconds(15))
+    return End("--shutdown-delay: give a time from 0s to 15s, like 5s\nSee --help.\n", 2);
+  options.shutdown_delay = std::chrono::duration_cast<std::chrono::milliseconds>(*shutdown_delay);
+  options.replica = ParseOrdinal(replica);
+  if (!replica.empty() && !options.replica)
+    return End("--replica: give a number from 0 to 99, or a name that ends in one, like rempart-keys-1\nSee --help.\n",
+               2);
   Parsed<KeysOptions> parsed;
   parsed.options = std::move(options);
   return parsed;

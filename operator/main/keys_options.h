@@ -1,13 +1,19 @@
 // The command line of rempart-keys. Each flag has an environment twin, see src/daemon/command_line.h.
 #pragma once
 
+#include <chrono>
+#include <optional>
 #include <string>
 
-#include "operator/keys/key_service.h"
+#include "operator/keys/auth/access.h"
+#include "operator/main/archive_setup.h"
+#include "operator/main/ledger_setup.h"
 #include "src/daemon/command_line.h"
 #include "src/pkcs11/token.h"
 
 namespace rempart {
+
+inline constexpr char kSoftHsmModule[] = "/usr/lib/softhsm/libsofthsm2.so";
 
 struct KeysOptions : DaemonOptions {
   std::string listen = ":8200";
@@ -17,6 +23,11 @@ struct KeysOptions : DaemonOptions {
   std::string state_dir = "/var/lib/rempart-keys";
   std::string pin_file = "/etc/rempart-keys/pin";
   pkcs11::TokenOptions hsm;
+  std::optional<int> replica;  // its ordinal; without one, revocations are kept in the state folder
+  std::chrono::milliseconds shutdown_delay{0};
+  int max_connections = 2048;
+  LedgerFlags ledger;
+  ArchiveFlags archive;
 };
 
 Parsed<KeysOptions> ParseKeysOptions(int argc, const char* const* argv);

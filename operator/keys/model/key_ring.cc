@@ -1,24 +1,20 @@
 #include "operator/keys/model/key_ring.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "src/base/log.h"
 
 namespace rempart::keys {
-
 namespace {
 
-bool Fits(const Returning& entry, const api::TenantKey& key) {
-  return (entry.ns.empty() || entry.ns == key.meta.key.ns) && (entry.name.empty() || entry.name == key.meta.key.name) &&
-         key.meta.created <= entry.created_until;
-}
-
-pkcs11::KeyType TypeOf(api::KeyAlgorithm algorithm) {
-  return algorithm == api::KeyAlgorithm::kAes256Gcm ? pkcs11::KeyType::kAes256 : pkcs11::KeyType::kEcP256;
-}
+constexpr std::chrono::seconds kBetweenReconnects{1};
+// A version that is missing for longer is probably lost, and an empty HSM has thousands of them.
+constexpr std::chrono::minutes kNewVersion{10};
+constexpr std::chrono::seconds kBetweenReconnectsForOld{10};
 
 }  // namespace
 
@@ -28,59 +24,55 @@ const StoredVersion* Line::Find(std::int64_t version) const {
   return found == versions.end() || found->version != version ? nullptr : &*found;
 }
 
-LineChoice ChooseLine(const api::TenantKey& key, const std::vector<LinePtr>& lines, const Region* region) {
-  using Answer = LineChoice::Answer;
-  for (const LinePtr& line : lines)
-    if (line->id == key.meta.uid) return {Answer::kHas, line};
-  if (lines.empty()) return {Answer::kMakes, nullptr};
-  if (region == nullptr) return {Answer::kWaits, nullptr};
-  const auto decision =
-      std::ranges::find_if(region->returning, [&](const Returning& entry) { return Fits(entry, key); });
-  if (decision == region->returning.end()) return {Answer::kWaits, nullptr};
-  return decision->former ? LineChoice{Answer::kHas, lines.back()} : LineChoice{Answer::kMakes, nullptr};
-}
-
-KeyRing::KeyRing(pkcs11::Token& token, std::string region, Clock& clock)
-    : token_(token), region_(std::move(region)), clock_(clock) {}
+KeyRing::KeyRing(pkcs11::Token& token, std::string region, Clock& clock, Listener listener)
+    : token_(token), region_(std::move(region)), clock_(clock), listener_(std::move(listener)) {}
 
 Status KeyRing::Load() {
   const auto labels = token_.List(LabelPrefix(region_));
   if (!labels) return Fail(labels.error());
-  const std::scoped_lock lock(mutex_);
-  lines_.clear();
-  for (const std::string& text : *labels) {
-    if (const auto label = ReadKeyLabel(text)) {
-      Put(*label, text);
-    } else {
+  std::vector<std::string> added, unlisted;
+  {
+    const std::scoped_lock lock(mutex_);
+    std::ranges::set_difference(*labels, labels_, std::back_inserter(added));
+    std::ranges::set_difference(labels_, *labels, std::back_inserter(unlisted));
+  }
+  for (const std::string& text : added) {
+    const auto label = ReadKeyLabel(text);
+    if (!label) {
       log::Warn("the HSM has a key whose label says nothing; it is left alone", {{"label", text}});
+      const std::scoped_lock lock(mutex_);
+      labels_.insert(text);
+    } else if (Put(*label, text) && loaded_ && listener_) {
+      listener_(*label, true);
     }
   }
   loaded_ = true;
+  // It may have been created after the list.
+  for (const std::string& text : unlisted) {
+    const auto there = token_.Has(text);
+    if (!there) return Fail(there.error());
+    if (!*there) Remove(text);
+  }
   return {};
 }
 
-bool KeyRing::loaded() const {
+bool KeyRing::empty() const {
   const std::scoped_lock lock(mutex_);
-  return loaded_;
+  return labels_.empty();
 }
 
-void KeyRing::Put(const KeyLabel& label, const std::string& text) {
-  Lines_& lines = lines_[{label.ns, label.name}];
-  auto found = std::ranges::find(lines, label.line, [](const LinePtr& line) { return line->id; });
-  Line line;
-  if (found != lines.end()) {
-    line = **found;
-  } else {
-    line.id = label.line;
-    line.algorithm = label.algorithm;
-  }
-  StoredVersion version{label.version, label.created, text};
+bool KeyRing::Put(const KeyLabel& label, const std::string& text) {
+  const std::scoped_lock lock(mutex_);
+  if (!labels_.insert(text).second) return false;
+  std::vector<LinePtr>& lines = lines_[{label.ns, label.name}];
+  const auto found = std::ranges::find(lines, label.line, &Line::id);
+  Line line = found != lines.end() ? **found : Line{label.line, label.algorithm, {}};
   const auto place = std::ranges::lower_bound(line.versions, label.version, {}, &StoredVersion::version);
   if (line.algorithm != label.algorithm || (place != line.versions.end() && place->version == label.version)) {
     log::Error("the HSM has two keys for one version: the first one counts", {{"label", text}});
-    return;
+    return false;
   }
-  line.versions.insert(place, std::move(version));
+  line.versions.insert(place, {label.version, label.created, text});
   auto put = std::make_shared<const Line>(std::move(line));
   if (found != lines.end()) {
     *found = std::move(put);
@@ -88,46 +80,64 @@ void KeyRing::Put(const KeyLabel& label, const std::string& text) {
     lines.push_back(std::move(put));
   }
   std::ranges::sort(lines, {}, [](const LinePtr& one) { return std::pair(one->versions.front().created, one->id); });
+  return true;
+}
+
+void KeyRing::Add(const KeyLabel& label) { Put(label, ToText(label)); }
+
+bool KeyRing::Has(const KeyLabel& label) const {
+  const std::scoped_lock lock(mutex_);
+  return labels_.contains(ToText(label));
+}
+
+Result<bool> KeyRing::Find(const KeyLabel& label) {
+  const std::string text = ToText(label);
+  auto there = token_.Has(text);
+  if (there && *there && Put(label, text) && listener_) listener_(label, true);
+  return there;
+}
+
+Result<bool> KeyRing::Search(const KeyLabel& label) {
+  const MonoTime asked = clock_.Mono();
+  if (auto there = Find(label); !there || *there) return there;
+  const std::scoped_lock lock(reconnect_mutex_);
+  if (reconnected_ && *reconnected_ > asked) return Find(label);
+  if (reconnected_) {
+    const Duration since = clock_.Mono() - *reconnected_;
+    if (clock_.Now() - label.created > kNewVersion && since < kBetweenReconnectsForOld) return false;
+    if (since < kBetweenReconnects) clock_.SleepFor(kBetweenReconnects - since, {});
+  }
+  const MonoTime begun = clock_.Mono();
+  if (Status again = token_.Reconnect(); !again) return Fail(std::move(again).error());
+  reconnected_ = begun;
+  return Find(label);
+}
+
+void KeyRing::Remove(const std::string& text) {
+  const auto label = ReadKeyLabel(text);
+  {
+    const std::scoped_lock lock(mutex_);
+    if (labels_.erase(text) == 0 || !label) return;
+    public_keys_.erase(text);
+    std::vector<LinePtr>& lines = lines_[{label->ns, label->name}];
+    const auto found = std::ranges::find(lines, label->line, &Line::id);
+    if (found == lines.end()) return;
+    Line line = **found;
+    if (std::erase_if(line.versions, [&](const StoredVersion& one) { return one.label == text; }) == 0) return;
+    if (line.versions.empty()) {
+      lines.erase(found);
+    } else {
+      *found = std::make_shared<const Line>(std::move(line));
+    }
+  }
+  log::Error("the HSM no longer has a key that it had", {{"label", text}});
+  if (listener_) listener_(*label, false);
 }
 
 std::vector<LinePtr> KeyRing::Lines(const kube::ObjectKey& key) const {
   const std::scoped_lock lock(mutex_);
   const auto found = lines_.find(key);
-  return found == lines_.end() ? Lines_() : found->second;
-}
-
-Result<LinePtr> KeyRing::MakeVersion(const kube::ObjectKey& key, const std::string& id, api::KeyAlgorithm algorithm) {
-  KeyLabel label{region_, key.ns, key.name, id, algorithm, 1, std::chrono::floor<std::chrono::seconds>(clock_.Now())};
-  std::string text;
-  {
-    const std::scoped_lock lock(mutex_);
-    if (!loaded_) return Fail(Error::Transient("which keys the HSM has is not known yet"));
-    for (const LinePtr& line : lines_[key])
-      if (line->id == id) label.version = line->latest().version + 1;
-    if (label.version > static_cast<std::int64_t>(kMostVersions)) {
-      return Fail(Error::Invalid(
-          fmt::format("the key has {} versions, and more are not made: make another TenantKey", kMostVersions)));
-    }
-    if (!making_.insert(id).second) return Fail(Error::Conflict("another version is being made: try again"));
-    text = ToText(label);
-    if (const auto uncertain = uncertain_.find(id); uncertain != uncertain_.end()) {
-      text = uncertain->second;
-      label = ReadKeyLabel(text).value_or(label);
-    }
-  }
-  Status made = token_.Make(text, TypeOf(algorithm));
-  if (!made && made.error().kind == ErrorKind::kConflict) made = {};  // by the call that did not say so
-  const std::scoped_lock lock(mutex_);
-  making_.erase(id);
-  if (!made) {
-    uncertain_[id] = text;
-    return Fail(std::move(made).error());
-  }
-  uncertain_.erase(id);
-  Put(label, text);
-  for (const LinePtr& line : lines_[key])
-    if (line->id == id) return line;
-  return Fail(Error::Internal("a key was made and is not there"));
+  return found == lines_.end() ? std::vector<LinePtr>() : found->second;
 }
 
 Result<std::shared_ptr<const crypto::PublicKey>> KeyRing::PublicKeyOf(const std::string& label) {
@@ -142,6 +152,16 @@ Result<std::shared_ptr<const crypto::PublicKey>> KeyRing::PublicKeyOf(const std:
   auto made = std::make_shared<const crypto::PublicKey>(*std::move(key));
   const std::scoped_lock lock(mutex_);
   return public_keys_[label] = std::move(made);
+}
+
+std::map<std::string, std::string> KeyRing::PublicKeysOf(const Line& line, std::size_t count) {
+  std::map<std::string, std::string> pems;
+  if (line.algorithm != api::KeyAlgorithm::kEcdsaP256) return pems;
+  for (const StoredVersion& version : line.versions | std::views::reverse | std::views::take(count)) {
+    const auto public_key = PublicKeyOf(version.label);
+    if (public_key) pems[version.label] = (*public_key)->ToPem();
+  }
+  return pems;
 }
 
 }  // namespace rempart::keys

@@ -1,18 +1,19 @@
-// Which keys the HSM has, read from their labels once, and new ones made. What a TenantKey uses is a line of versions:
-// that which was made for it, or a former one that the region's admins gave back to its name.
+// Which keys the HSM has, read from their labels. A TenantKey uses a line of versions; key_choice.h says which.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
 #include "operator/api/tenant_key.h"
-#include "operator/keys/model/facts.h"
 #include "operator/keys/model/key_label.h"
 #include "src/base/clock.h"
 #include "src/base/result.h"
@@ -37,52 +38,52 @@ struct Line {
 };
 using LinePtr = std::shared_ptr<const Line>;
 
-// Which line a TenantKey uses. Pure. `lines`: those of its name, the oldest first; `region`: its own, or null.
-struct LineChoice {
-  enum class Answer {
-    kHas,    // this line
-    kMakes,  // a first version is to be made, with the TenantKey's uid
-    kWaits,  // the name was used before: an admin of the region says whether it is the same key
-  };
-  Answer answer = Answer::kMakes;
-  LinePtr line;  // for kHas
-};
-LineChoice ChooseLine(const api::TenantKey& key, const std::vector<LinePtr>& lines, const Region* region);
-
-// Thread-safe.
+// Owned by the application. Thread-safe.
 class KeyRing {
  public:
-  static constexpr std::size_t kMostVersions =
-      1000;  // of one line; each is an object in the HSM, of which some hold few
+  // Of one line: each is an object in the HSM, and some HSMs hold few.
+  static constexpr std::size_t kMostVersions = 1000;
+
+  // Called outside the lock when a version appears in the HSM or disappears from it, but not for Add or the first Load.
+  using Listener = std::function<void(const KeyLabel& label, bool present)>;
 
   // `token` and `clock` must outlive it.
-  KeyRing(pkcs11::Token& token, std::string region, Clock& clock);
+  KeyRing(pkcs11::Token& token, std::string region, Clock& clock, Listener listener = {});
 
-  // Reads all labels; slow in some HSMs. To be called again until it succeeds, and then no more.
+  // Reads all labels, which is slow in some HSMs. Call it until it succeeds, and then now and then, from one thread.
   Status Load();
-  bool loaded() const;
+  bool loaded() const { return loaded_; }
+  bool empty() const;
 
   std::vector<LinePtr> Lines(const kube::ObjectKey& key) const;  // the oldest first
-  // Makes the next version of the line `id`, or its first, and gives the line as it is then. Where the HSM did not say
-  // whether it made one, the next call finds out instead of making another. Errors: those of the token; kConflict
-  // (another call is making one), kInvalid (too many versions).
-  Result<LinePtr> MakeVersion(const kube::ObjectKey& key, const std::string& id, api::KeyAlgorithm algorithm);
+  bool Has(const KeyLabel& label) const;
+  void Add(const KeyLabel& label);  // the HSM has it
+  // Whether the HSM has it; then it is added. Search also reconnects before it says no, since SoftHSM can miss
+  // another process's new key. It may wait a second for that.
+  Result<bool> Find(const KeyLabel& label);
+  Result<bool> Search(const KeyLabel& label);
+  void Remove(const std::string& text);  // the HSM says that it has no such key
+
   // Of a version of an ecdsa-p256 key; asked of the HSM once.
   Result<std::shared_ptr<const crypto::PublicKey>> PublicKeyOf(const std::string& label);
+  // PEM by label, of the newest `count` versions, as far as the HSM gives them. None for a symmetric key.
+  std::map<std::string, std::string> PublicKeysOf(const Line& line, std::size_t count);
 
  private:
-  using Lines_ = std::vector<LinePtr>;
-  void Put(const KeyLabel& label, const std::string& text);  // under the lock
+  bool Put(const KeyLabel& label, const std::string& text);  // whether it is new
 
   pkcs11::Token& token_;
   const std::string region_;
   Clock& clock_;
+  const Listener listener_;
+  std::atomic<bool> loaded_ = false;
   mutable std::mutex mutex_;
-  bool loaded_ = false;
-  std::unordered_map<kube::ObjectKey, Lines_, kube::ObjectKeyHash> lines_;
-  std::set<std::string> making_;                  // ids of lines
-  std::map<std::string, std::string> uncertain_;  // labels by the line's id: the HSM may have made them, or not
+  // All guarded by mutex_.
+  std::unordered_map<kube::ObjectKey, std::vector<LinePtr>, kube::ObjectKeyHash> lines_;
+  std::set<std::string> labels_;  // also those that name no version, or one that another key has
   std::unordered_map<std::string, std::shared_ptr<const crypto::PublicKey>> public_keys_;  // by label
+  std::mutex reconnect_mutex_;                                                             // taken before mutex_
+  std::optional<MonoTime> reconnected_;  // guarded by reconnect_mutex_
 };
 
 }  // namespace rempart::keys

@@ -123,6 +123,24 @@ TEST(PlanKey, AKeyThatIsMissingIsNotMadeAnew) {
   EXPECT_EQ(Said(observed.Settle()), "Active Active True");
 }
 
+TEST(PlanKey, FormerKeyWaitsForAnHsmThatHasIt) {
+  Observed observed;
+  Region region;
+  region.returning = {{"acme", "payments", observed.key.meta.created, true}};
+  observed.rest.region = std::make_shared<const Region>(region);
+  EXPECT_FALSE(observed.Plan().make);
+  EXPECT_EQ(Said(observed.Settle()), "Waiting FormerKeyMissing False");
+  observed.rest.lines = {LineOf("former")};
+  EXPECT_EQ(observed.Settle()["keyUID"], "former");
+}
+
+TEST(PlanKey, ATenantKeyThatIsBeingDeletedGetsNoKey) {
+  Observed observed;
+  observed.key.meta.deleting = true;
+  EXPECT_FALSE(observed.Plan().make);
+  EXPECT_EQ(Said(observed.Settle()), "Deleting Deleting False");
+}
+
 TEST(PlanKey, AnHsmThatIsBehindGetsNoNewVersion) {
   Observed observed;
   observed.rest.lines = {LineOf(observed.key.meta.uid, 3)};

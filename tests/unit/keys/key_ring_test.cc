@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <thread>
+
 #include "tests/unit/keys/fakes.h"
 
 namespace rempart::keys::key_ring_test {
@@ -9,7 +11,6 @@ namespace {
 
 using api::KeyAlgorithm;
 using test::FakeToken;
-using Answer = LineChoice::Answer;
 
 const kube::ObjectKey kName{"acme", "payments"};
 
@@ -47,88 +48,74 @@ TEST(Bound, NoTwoTriplesGiveOneText) {
 
 class KeyRingTest : public ::testing::Test {
  protected:
+  KeyLabel PutIntoHsm(const std::string& name, std::int64_t version,
+                      KeyAlgorithm algorithm = KeyAlgorithm::kAes256Gcm) {
+    KeyLabel label{"france", "acme", name, "u1", algorithm, version, clock_.Now()};
+    const bool signs = algorithm == KeyAlgorithm::kEcdsaP256;
+    EXPECT_TRUE(token_.Make(ToText(label), signs ? pkcs11::KeyType::kEcP256 : pkcs11::KeyType::kAes256));
+    return label;
+  }
+
   SimClock clock_;
   FakeToken token_;
-  KeyRing ring_{token_, "france", clock_};
+  std::vector<std::string> changes_;
+  KeyRing ring_{token_, "france", clock_, [this](const KeyLabel& label, bool present) {
+                  changes_.push_back((present ? "+" : "-") + std::to_string(label.version));
+                }};
 };
 
 TEST_F(KeyRingTest, TheHsmAloneSaysWhichKeysThereAre) {
-  EXPECT_FALSE(ring_.MakeVersion(kName, "u1", KeyAlgorithm::kAes256Gcm)) << "not before it was read";
-  ASSERT_TRUE(ring_.Load());
-  EXPECT_TRUE(ring_.Lines(kName).empty());
-  ASSERT_TRUE(ring_.MakeVersion(kName, "u1", KeyAlgorithm::kAes256Gcm));
+  PutIntoHsm("payments", 1);
   clock_.Advance(std::chrono::hours(1));
-  const LinePtr line = ring_.MakeVersion(kName, "u1", KeyAlgorithm::kAes256Gcm).value();
-  ASSERT_TRUE(ring_.MakeVersion({"acme", "other"}, "u2", KeyAlgorithm::kEcdsaP256));
+  PutIntoHsm("payments", 2);
+  PutIntoHsm("other", 1, KeyAlgorithm::kEcdsaP256);
+  ASSERT_TRUE(ring_.Load());
+  ASSERT_EQ(ring_.Lines(kName).size(), 1u);
+  const LinePtr line = ring_.Lines(kName)[0];
   EXPECT_EQ(line->latest().version, 2);
   EXPECT_EQ(line->Find(0), &line->latest());
   EXPECT_EQ(line->Find(1)->created, clock_.Now() - std::chrono::hours(1));
   EXPECT_EQ(line->Find(3), nullptr);
-
-  KeyRing after(token_, "france", clock_);  // a restart
-  ASSERT_TRUE(after.Load());
-  ASSERT_EQ(after.Lines(kName).size(), 1u);
-  EXPECT_EQ(after.Lines(kName)[0]->latest().label, line->latest().label);
-  EXPECT_EQ(after.Lines({"acme", "other"})[0]->algorithm, KeyAlgorithm::kEcdsaP256);
+  EXPECT_EQ(ring_.Lines({"acme", "other"})[0]->algorithm, KeyAlgorithm::kEcdsaP256);
   KeyRing elsewhere(token_, "germany", clock_);
   ASSERT_TRUE(elsewhere.Load());
-  EXPECT_TRUE(elsewhere.Lines(kName).empty()) << "a region's keys are its own, in one HSM too";
+  EXPECT_TRUE(elsewhere.empty()) << "a region's keys are its own, in one HSM too";
 }
 
-// An HSM that made a key and did not say so must not be asked for a second one of that version.
-TEST_F(KeyRingTest, AVersionIsMadeOnceWhateverTheHsmAnswers) {
+TEST_F(KeyRingTest, ReportsVersionsThatAppearAndDisappear) {
+  const KeyLabel first = PutIntoHsm("payments", 1);
   ASSERT_TRUE(ring_.Load());
-  token_.LoseNextAnswer();
-  EXPECT_EQ(ring_.MakeVersion(kName, "u1", KeyAlgorithm::kAes256Gcm).error().kind, ErrorKind::kTransient);
-  clock_.Advance(std::chrono::minutes(5));
-  const auto line = ring_.MakeVersion(kName, "u1", KeyAlgorithm::kAes256Gcm);
-  ASSERT_TRUE(line);
-  EXPECT_EQ((*line)->versions.size(), 1u);
-  EXPECT_EQ(token_.labels().size(), 1u);
-  EXPECT_EQ((*line)->latest().label, token_.labels()[0]);
+  PutIntoHsm("payments", 2);
+  ASSERT_TRUE(ring_.Load());
+  ASSERT_TRUE(token_.Destroy(ToText(first)));
+  ASSERT_TRUE(ring_.Load());
+  token_.Fail_(Error::Transient("unavailable"));
+  EXPECT_FALSE(ring_.Load());
+  EXPECT_EQ(changes_, (std::vector<std::string>{"+2", "-1"}));
+  EXPECT_EQ(ring_.Lines(kName).at(0)->versions.size(), 1u);
+}
+
+TEST_F(KeyRingTest, ANewVersionIsMissingOnlyAfterAReconnect) {
+  ASSERT_TRUE(ring_.Load());
+  KeyLabel label{"france", "acme", "payments", "u1", KeyAlgorithm::kAes256Gcm, 1, clock_.Now()};
+  EXPECT_FALSE(ring_.Search(label).value());
+  const std::jthread later([this] {
+    clock_.AwaitWaiters(1);  // for the next reconnect
+    PutIntoHsm("payments", 1);
+    clock_.Advance(std::chrono::seconds(1));
+  });
+  EXPECT_TRUE(ring_.Search(label).value());
+  label.created -= std::chrono::hours(1);
+  EXPECT_FALSE(ring_.Search(label).value()) << "an old one does not wait";
 }
 
 TEST_F(KeyRingTest, PublicKeysAreAskedForOnce) {
+  const std::string label = ToText(PutIntoHsm("payments", 1, KeyAlgorithm::kEcdsaP256));
   ASSERT_TRUE(ring_.Load());
-  const LinePtr line = ring_.MakeVersion(kName, "u1", KeyAlgorithm::kEcdsaP256).value();
-  const auto key = ring_.PublicKeyOf(line->latest().label);
+  const auto key = ring_.PublicKeyOf(label);
   ASSERT_TRUE(key) << key.error().message;
   token_.Fail_(Error::Transient("away"));
-  EXPECT_EQ(ring_.PublicKeyOf(line->latest().label).value(), *key);
-}
-
-LinePtr LineOf(const std::string& id) {
-  Line line;
-  line.id = id;
-  line.versions = {{1, {}, "label-of-" + id}};
-  return std::make_shared<const Line>(std::move(line));
-}
-
-TEST(ChooseLine, ATenantKeyHasItsOwn) {
-  const api::TenantKey key = test::MakeKey();
-  EXPECT_EQ(ChooseLine(key, {}, nullptr).answer, Answer::kMakes);
-  const LinePtr own = LineOf(key.meta.uid);
-  EXPECT_EQ(ChooseLine(key, {LineOf("former"), own, LineOf("later")}, nullptr).line, own);
-}
-
-TEST(ChooseLine, OfAFormerNameTheRegionsAdminsDecide) {
-  const api::TenantKey key = test::MakeKey();
-  const std::vector<LinePtr> lines{LineOf("older"), LineOf("newer")};
-  Region region;
-  const auto decide = [&](Returning entry) {
-    region.returning = {std::move(entry)};
-    return ChooseLine(key, lines, &region);
-  };
-  const WallTime made = key.meta.created;
-  EXPECT_EQ(ChooseLine(key, lines, nullptr).answer, Answer::kWaits);
-  EXPECT_EQ(ChooseLine(key, lines, &region).answer, Answer::kWaits);
-  EXPECT_EQ(decide({"acme", "payments", made, true}).line, lines[1]);
-  EXPECT_EQ(decide({"acme", "payments", made, false}).answer, Answer::kMakes);
-  EXPECT_EQ(decide({"", "", made, true}).line, lines[1]) << "all, after a cluster was restored";
-  EXPECT_EQ(decide({"acme", "other", made, true}).answer, Answer::kWaits);
-  EXPECT_EQ(decide({"beta", "", made, true}).answer, Answer::kWaits);
-  EXPECT_EQ(decide({"acme", "payments", made - std::chrono::seconds(1), true}).answer, Answer::kWaits)
-      << "it was made after the admin had looked";
+  EXPECT_EQ(ring_.PublicKeyOf(label).value(), *key);
 }
 
 }  // namespace

@@ -9,7 +9,10 @@
 #include "src/crypto/base64.h"
 #include "src/crypto/digest.h"
 #include "src/crypto/tokens.h"
+#include "tests/unit/keys/fake_tenant_keys.h"
 #include "tests/unit/keys/fakes.h"
+#include "tests/unit/keys/key_replica.h"
+#include "tests/unit/kube/temp_dir.h"
 
 namespace rempart::keys::key_service_test {
 namespace {
@@ -20,16 +23,11 @@ using test::MakeNode;
 using test::MakePod;
 using test::MakeSigningKey;
 
-struct KnownFacts final : ClusterFacts {
-  using ClusterFacts::ClusterFacts;
-  Status Current() const override { return current; }
-  Status current;
-};
-
 // Takes each token as that of the pod `name`, which it is made of: "acme/web-1".
-struct Reviews final : kube::Api {
-  Result<kube::Reply> Do(const Call& call, std::stop_token) override {
+struct Reviews final : test::FakeTenantKeys {
+  Result<kube::Reply> Do(const Call& call, std::stop_token stop) override {
     if (error) return Fail(*error);
+    if (call.method != "POST") return FakeTenantKeys::Do(call, stop);
     const std::string token = Json::parse(call.body)["spec"]["token"];
     const std::string name = token.substr(0, token.find('.'));
     const std::size_t slash = name.find('-');
@@ -45,9 +43,6 @@ struct Reviews final : kube::Api {
                                {"authentication.kubernetes.io/pod-uid", {"uid-of-" + pod}}}}}}}}};
     return kube::Reply{201, answer.dump(), {}};
   }
-  Status Stream(const std::string&, std::chrono::milliseconds, const http::Client::Sink&, std::stop_token) override {
-    return {};
-  }
   std::optional<Error> error;
 };
 
@@ -56,13 +51,14 @@ class KeyServiceTest : public ::testing::Test {
   KeyServiceTest() {
     facts_.nodes.Put(MakeNode());
     facts_.pods.Put(MakePod());
-    EXPECT_TRUE(ring_.Load());
+    revocations_->Run({});
+    EXPECT_TRUE(sessions_.Load());
     for (const auto& key : {MakeKey(), MakeSigningKey()}) Add(key);
     service_.Open(ledger_);
   }
   void Add(const api::TenantKey& key) {
     facts_.keys.Put(key);
-    EXPECT_TRUE(ring_.MakeVersion(key.meta.key, key.meta.uid, key.algorithm));
+    EXPECT_TRUE(replica_.creator.CreateFirst(api_.Create(key)));
   }
   std::string JwtOf(const std::string& ns, const std::string& pod) const {
     const auto exp = std::chrono::duration_cast<seconds>(clock_.Now().time_since_epoch()).count() + 600;
@@ -93,13 +89,17 @@ class KeyServiceTest : public ::testing::Test {
   Reviews api_;
   test::FakeToken token_;
   test::FakeLedger ledger_;
-  KnownFacts facts_{"france", clock_};
-  KeyRing ring_{token_, "france", clock_};
-  Sessions sessions_{clock_, crypto::SecretBytes};
+  test::KeyReplica replica_{token_, api_, clock_, 1};
+  test::KnownFacts& facts_ = replica_.facts;
+  kube::test::TempDir state_;
+  std::unique_ptr<Revocations> revocations_ = MakeFileRevocations(state_.path(), clock_);
+  SealedSessions sessions_{token_, "france", *revocations_, clock_, crypto::SecretBytes};
   UseCounts uses_;
-  std::vector<kube::ObjectKey> changed_;
-  KeyService service_{{facts_, api_, token_, ring_, sessions_, uses_, clock_, metrics_},
-                      {.rules = {"france", true}, .changed = [this](const auto& key) { changed_.push_back(key); }}};
+  bool low_on_space_ = false;
+  const KeyServiceParts parts_{facts_,           api_,      token_, replica_.ring, replica_.resolver,
+                               replica_.creator, sessions_, uses_,  clock_,        metrics_};
+  KeyService service_{
+      parts_, {.rules = {"france", true}, .may_have_replicas = true, .low_on_space = [this] { return low_on_space_; }}};
 };
 
 TEST_F(KeyServiceTest, EncryptsAndDecryptsAndRecordsBoth) {
@@ -164,7 +164,7 @@ TEST_F(KeyServiceTest, AnyVersionDecryptsAndTheLatestEncrypts) {
   EXPECT_EQ(rotated.latest_version, 2);
   ASSERT_EQ(rotated.versions.size(), 2u);
   EXPECT_EQ(rotated.versions[1].created - rotated.versions[0].created, seconds(100));
-  EXPECT_EQ(changed_, (std::vector<kube::ObjectKey>{{"acme", "payments"}}));
+  EXPECT_EQ(api_.StatusOf({"acme", "payments"})["latestVersion"], 2);
   EXPECT_EQ(service_.Encrypt(pod, "payments", {{"secret"}})->at(0)->version, 2);
   EXPECT_EQ(service_.Encrypt(pod, "payments", {{"secret", "", "", 1}})->at(0)->version, 1);
   EXPECT_EQ(service_.Decrypt(pod, "payments", {old})->at(0).value(), "secret");
@@ -184,6 +184,9 @@ TEST_F(KeyServiceTest, AnHsmThatIsBehindMakesNoVersion) {
   EXPECT_EQ(service_.Rotate(pod, "payments").error().kind, ErrorKind::kTransient);
   EXPECT_EQ(token_.labels().size(), before);
   EXPECT_TRUE(service_.Encrypt(pod, "payments", {{"x"}})) << "the versions that there are can be used";
+  KeyService alone(parts_, {.rules = {"france", true}});
+  alone.Open(ledger_);
+  EXPECT_EQ(alone.Decrypt(pod, "payments", {{"x", 2}}).error().kind, ErrorKind::kTransient) << "no bad ciphertext";
 }
 
 TEST_F(KeyServiceTest, SignsAndVerifies) {
@@ -205,13 +208,15 @@ TEST_F(KeyServiceTest, SignsAndVerifies) {
 
 TEST_F(KeyServiceTest, DataKeysComeWrapped) {
   const Caller pod = LogIn();
-  const DataKey made = service_.MakeDataKey(pod, "payments", 32, "ctx", true).value();
+  const DataKey made = service_.MakeDataKey(pod, "payments", {32, "ctx", "ad", 0, true}).value();
   EXPECT_EQ(made.plaintext.size(), 32u);
   Sealed wrapped = made.wrapped;
   wrapped.context = "ctx";
+  EXPECT_FALSE(service_.Decrypt(pod, "payments", {wrapped})->at(0));
+  wrapped.associated = "ad";
   EXPECT_EQ(service_.Decrypt(pod, "payments", {wrapped})->at(0).value(), made.plaintext);
-  EXPECT_EQ(service_.MakeDataKey(pod, "payments", 32, "ctx", false)->plaintext, "");
-  EXPECT_EQ(service_.MakeDataKey(pod, "payments", 33, "ctx", true).error().kind, ErrorKind::kInvalid);
+  EXPECT_EQ(service_.MakeDataKey(pod, "payments", {32, "ctx"})->plaintext, "");
+  EXPECT_EQ(service_.MakeDataKey(pod, "payments", {33, "ctx"}).error().kind, ErrorKind::kInvalid);
 }
 
 TEST_F(KeyServiceTest, ANodeThatLeavesTheRegionEndsTheUse) {
@@ -321,7 +326,7 @@ TEST_F(KeyServiceTest, WhatWasCountedOutlastsAFullDisk) {
 
 TEST_F(KeyServiceTest, WithoutHsmOrApiServerItGoesOnAfterwards) {
   const Caller pod = LogIn();
-  for (const Error& error : {Error::Transient("away"), Error::Denied("PIN"), Error::NotFound("no such key")}) {
+  for (const Error& error : {Error::Transient("away"), Error::Denied("PIN")}) {
     token_.Fail_(error);
     EXPECT_EQ(service_.Encrypt(pod, "payments", {{"x"}}).error().kind, ErrorKind::kTransient) << error.message;
   }
@@ -352,6 +357,66 @@ TEST_F(KeyServiceTest, ANameThatWasUsedBeforeWaits) {
   EXPECT_TRUE(service_.Encrypt(pod, "payments", {{"x"}}));
 }
 
+TEST_F(KeyServiceTest, ACorrectedDecisionLosesNoCiphertext) {
+  const Caller pod = LogIn();
+  const Sealed former = service_.Encrypt(pod, "payments", {{"before"}})->at(0).value();
+  Region region;
+  region.meta = test::MetaOf("", "france", "r");
+  region.returning = {{"acme", "payments", region.meta.created, false}};
+  facts_.regions.Put(region);
+  api::TenantKey again = MakeKey();
+  again.meta.uid = "created-again";
+  Add(again);
+  const Sealed meanwhile = service_.Encrypt(pod, "payments", {{"meanwhile"}})->at(0).value();
+  EXPECT_FALSE(service_.Decrypt(pod, "payments", {former})->at(0));
+  region.returning[0].former = true;
+  facts_.regions.Put(region);
+  const auto opened = service_.Decrypt(pod, "payments", {former, meanwhile}).value();
+  EXPECT_EQ(opened[0].value() + " " + opened[1].value(), "before meanwhile");
+}
+
+TEST_F(KeyServiceTest, DecryptsWithAVersionThatItsWatchHasNotSeen) {
+  const Caller pod = LogIn();
+  test::KeyReplica other(token_, api_, clock_, 2);
+  const std::string label = ToText(other.creator.Rotate(api_.Read({"acme", "payments"})).value());
+  const Sealed sealed{token_.Encrypt(label, "secret", Bound(label, "", "")).value(), 2};
+  EXPECT_EQ(service_.Decrypt(pod, "payments", {sealed})->at(0).value(), "secret");
+}
+
+TEST_F(KeyServiceTest, RateLimitsOfKeysAndNamespacesGiveA429) {
+  api::TenantKey limited = MakeKey();
+  limited.uses_per_second = 2;
+  facts_.keys.Put(limited);
+  Add(MakeKey("other"));
+  Region region;
+  region.meta = test::MetaOf("", "france", "r");
+  region.rate_limits = {{"", 1}, {"acme", 3}};
+  facts_.regions.Put(region);
+  const Caller pod = LogIn();
+  EXPECT_TRUE(service_.Encrypt(pod, "payments", {{"x"}, {"y"}}));
+  const Error by_key = service_.Encrypt(pod, "payments", {{"x"}}).error();
+  EXPECT_EQ(by_key.http_status, 429);
+  EXPECT_EQ(by_key.retry_after, std::chrono::milliseconds(500));
+  EXPECT_NE(by_key.message.find("spec.rateLimit of the TenantKey acme/payments"), std::string::npos) << by_key.message;
+  EXPECT_TRUE(service_.Encrypt(pod, "other", {{"x"}}));
+  const Error by_namespace = service_.Encrypt(pod, "other", {{"x"}}).error();
+  EXPECT_NE(by_namespace.message.find("spec.tenantKeys.rateLimits"), std::string::npos) << by_namespace.message;
+  EXPECT_EQ(Ledger(), (Lines{"use encrypt v1 x2", "refusal encrypt RateLimited", "use encrypt v1",
+                             "refusal encrypt RateLimited"}));
+  clock_.Advance(seconds(1));
+  EXPECT_TRUE(service_.Encrypt(pod, "payments", {{"x"}}));
+}
+
+TEST_F(KeyServiceTest, OneTenantCannotFillTheLastOfTheDisk) {
+  Add(MakeKey("theirs", "beta"));
+  facts_.pods.Put(MakePod("api-1", "beta"));
+  const Caller noisy = LogIn(), quiet = LogIn("beta", "api-1");
+  low_on_space_ = true;
+  for (int i = 0; i < 1000; ++i) (void)service_.Encrypt(noisy, "payments", {{"x"}});
+  EXPECT_EQ(Ledger().size(), 101u) << "the burst, and one refusal";
+  EXPECT_TRUE(service_.Encrypt(quiet, "theirs", {{"x"}}));
+}
+
 TEST_F(KeyServiceTest, ListsWhatThePodMayUse) {
   api::TenantKey others = MakeKey("others");
   others.allow = {{"", "billing"}};
@@ -371,7 +436,7 @@ TEST_F(KeyServiceTest, RandomBytesAreRecordedOnceAMinute) {
 }
 
 TEST_F(KeyServiceTest, NothingBeforeTheLedgerIsOpen) {
-  KeyService closed({facts_, api_, token_, ring_, sessions_, uses_, clock_, metrics_}, {.rules = {"france", true}});
+  KeyService closed(parts_, {.rules = {"france", true}});
   EXPECT_EQ(closed.LookUp({}).error().kind, ErrorKind::kTransient);
   EXPECT_EQ(closed.Login("x", "", {}, {}).error().kind, ErrorKind::kTransient);
   EXPECT_FALSE(closed.Ready());

@@ -48,6 +48,14 @@ TEST(KeysOptions, Flags) {
   EXPECT_EQ(parsed.options->log_level, log::Level::kDebug);
 }
 
+TEST(KeysOptions, AReplicaIsANumberOrAPodName) {
+  EXPECT_EQ(Parse(kLeast).options.value_or(KeysOptions{}).replica, std::nullopt);
+  EXPECT_EQ(Parse(With({"--replica=0"})).options.value_or(KeysOptions{}).replica, 0);
+  EXPECT_EQ(Parse(With({"--replica=rempart-keys-12"})).options.value_or(KeysOptions{}).replica, 12);
+  for (const char* wrong : {"--replica=rempart-keys", "--replica=-1", "--replica=100", "--replica=keys-1x"})
+    EXPECT_THAT(Parse(With({wrong})).text, HasSubstr("--replica: give a number")) << wrong;
+}
+
 TEST(KeysOptions, TheEnvironmentSaysTheSame) {
   setenv("REMPART_CHECK_ADDRESSES", "false", 1);
   setenv("REMPART_HSM_IV", "theirs-in-place", 1);
@@ -76,6 +84,7 @@ TEST(KeysOptions, WhatIsPrintedInstead) {
   ends(With({"--hsm-modul", "x"}), 2, "did you mean --hsm-module?");
   ends(With({"--hsm-deadline", "1h"}), 2, "give a time from 100ms to 30s");
   ends(With({"--hsm-iv", "mine"}), 2, "--hsm-iv");
+  ends(With({"--shutdown-delay", "1m"}), 2, "give a time from 0s to 15s");
 }
 
 }  // namespace

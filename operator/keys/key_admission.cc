@@ -1,0 +1,111 @@
+// What KeyService checks before a key is used: permission, the key itself, rate limits, and the namespace's turn.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "operator/keys/key_service.h"
+
+namespace rempart::keys {
+namespace {
+
+// Leaves time for the work within the five seconds in which every request is answered.
+constexpr std::chrono::seconds kMaxQueueWait{3};
+// For each namespace while the ledger's volume is nearly full: the rest then lasts days, whoever filled it.
+constexpr std::int64_t kLowSpaceRate = 10, kLowSpaceBurst = 100;
+
+const NamespaceLimit* FindLimit(const Region& region, const std::string& ns) {
+  const NamespaceLimit* general = nullptr;
+  for (const NamespaceLimit& limit : region.rate_limits) {
+    if (limit.ns == ns) return &limit;
+    if (limit.ns.empty() && general == nullptr) general = &limit;
+  }
+  return general;
+}
+
+}  // namespace
+
+Status KeyService::Admit(Asked& asked, const std::vector<api::KeyOperation>& needs, std::int64_t uses,
+                         std::int64_t version) {
+  if (Status known = Know(asked); !known) return known;
+  if (auto refusal = JudgeUse(*asked.session, asked.key, needs, asked.sight, options_.rules))
+    return Fail(Refuse(asked, *std::move(refusal)));
+  if (Status allowed = CheckRates(asked, uses); !allowed) return allowed;
+  return ChooseKey(asked, version);
+}
+
+Status KeyService::ChooseKey(Asked& asked, std::int64_t version) {
+  using Answer = LineChoice::Answer;
+  const api::TenantKey& key = *asked.sight.key;
+  auto choice = parts_.resolver.Resolve(asked.sight.key);
+  const bool may_lag =
+      choice && (choice->line ? choice->line->Find(version) == nullptr : choice->answer == Answer::kMakes);
+  if (may_lag && options_.may_have_replicas) {
+    const auto turn = AwaitTurn(asked, lookups_);
+    if (!turn) return Fail(turn.error());
+    choice = parts_.resolver.ResolveLatest(key);
+  }
+  if (!choice) {
+    failures_.Add();
+    return Fail(Error::Transient("the key's versions cannot be looked up: " + choice.error().message));
+  }
+  const auto refuse = [&](Reason reason, Error (*kind)(std::string), const std::string& why) {
+    return Fail(Refuse(asked, {reason, kind(fmt::format("the TenantKey {} {}", key.meta.key.ToString(), why))}));
+  };
+  switch (choice->answer) {
+    case Answer::kHas:
+      break;
+    case Answer::kMakes:
+      failures_.Add();
+      return Fail(Error::Transient(
+          fmt::format("the key of the TenantKey {} is not made yet: its status says why", key.meta.key.ToString())));
+    case Answer::kWaits:
+      return refuse(
+          Reason::kKeyWaits, Error::Denied,
+          fmt::format("waits for an admin of the region {} to say whether it is the key that had this name before",
+                      options_.rules.region));
+    case Answer::kFormerMissing:
+    case Answer::kMissing:
+      return refuse(Reason::kKeyMissing, Error::Transient, "needs a key that the HSM does not have: see its status");
+  }
+  // Not a 400: clients take that for a bad ciphertext, and may discard it.
+  if (choice->behind && choice->line->latest().version < version)
+    return refuse(Reason::kKeyMissing, Error::Transient, "has a version that the HSM does not have: see its status");
+  if (choice->line->algorithm != key.algorithm)
+    return refuse(Reason::kKeyInvalid, Error::Denied,
+                  fmt::format("asks for {}, and its former key is {}: create it again with that algorithm",
+                              ToString(key.algorithm), ToString(choice->line->algorithm)));
+  asked.choice = *std::move(choice);
+  return {};
+}
+
+Status KeyService::CheckRates(const Asked& asked, std::int64_t uses) {
+  if (uses == 0) return {};
+  const std::string& ns = asked.session->ns;
+  std::vector<RateLimiter::Charge> charges;  // their names are parts of the error
+  if (const api::TenantKeyPtr& key = asked.sight.key; key && key->uses_per_second > 0)
+    charges.push_back(
+        {"spec.rateLimit of the TenantKey " + key->meta.key.ToString(), key->uses_per_second, key->burst, uses});
+  const RegionPtr region = parts_.facts.OwnRegion();
+  if (const NamespaceLimit* limit = region ? FindLimit(*region, ns) : nullptr)
+    charges.push_back({"the region's spec.tenantKeys.rateLimits for the namespace " + ns, limit->uses_per_second,
+                       limit->burst, uses});
+  if (options_.low_on_space())
+    charges.push_back({"the limit for the namespace " + ns + " while the ledger's volume is nearly full", kLowSpaceRate,
+                       kLowSpaceBurst, 1});
+  const auto exceeded = rates_.Take(charges, parts_.clock.Mono());
+  if (!exceeded) return {};
+  const std::string why =
+      fmt::format("rate limit exceeded: {} allows {} a second", exceeded->charge->bucket, exceeded->charge->per_second);
+  return Fail(Refuse(asked, {Reason::kRateLimited, TooManyRequests(why, exceeded->retry_after)}));
+}
+
+Result<FairQueue::Permit> KeyService::AwaitTurn(const Asked& asked, FairQueue& queue, int weight) {
+  auto permit = queue.Acquire(asked.session->ns, kMaxQueueWait, weight);
+  if (permit) return permit;
+  return Fail(
+      Refuse(asked, {Reason::kRateLimited, std::move(permit).error().While("the namespace " + asked.session->ns)}));
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,77 @@
+#include "operator/keys/key_resolver.h"
+
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "src/kube/list_one.h"
+
+namespace rempart::keys {
+
+Result<LineChoice> KeyResolver::Resolve(const api::TenantKeyPtr& key) {
+  Resolved now{key, facts_.OwnRegion(), ring_.Lines(key->meta.key), {}};
+  {
+    const std::scoped_lock lock(mutex_);
+    const auto it = resolved_.find(key->meta.key);
+    if (it != resolved_.end() && it->second.key == key && it->second.region == now.region &&
+        it->second.lines == now.lines)
+      return it->second.choice;
+  }
+  const KeyStatus status = ReadKeyStatus(*key, region_);
+  if (Status found = FindNewVersions(*key, status, now.region.get()); !found) return Fail(std::move(found).error());
+  now.lines = ring_.Lines(key->meta.key);
+  now.choice = ChooseLine(*key, now.lines, now.region.get(), status);
+  const std::scoped_lock lock(mutex_);
+  return resolved_.insert_or_assign(key->meta.key, std::move(now)).first->second.choice;
+}
+
+Status KeyResolver::FindNewVersions(const api::TenantKey& key, const KeyStatus& status, const Region* region) {
+  const std::vector<LinePtr> lines = ring_.Lines(key.meta.key);
+  KeyLabel label{region_, key.meta.key.ns, key.meta.key.name, status.key_uid, key.algorithm};
+  if (label.line.empty()) {
+    const LinePtr chosen = ChooseLine(key, lines, region, status).line;
+    label.line = chosen ? chosen->id : key.meta.uid;
+  }
+  const auto known = std::ranges::find(lines, label.line, &Line::id);
+  for (const KeyStatus::Version& one : status.versions) {
+    if (known != lines.end() && (*known)->Find(one.version) != nullptr) continue;
+    label.version = one.version;
+    label.created = one.created;
+    {
+      const std::scoped_lock lock(mutex_);
+      if (absent_.contains(ToText(label))) continue;
+    }
+    const auto found = ring_.Search(label);
+    if (!found) return Fail(found.error());
+    const std::scoped_lock lock(mutex_);
+    if (!*found) absent_.insert(ToText(label));
+  }
+  return {};
+}
+
+Result<LineChoice> KeyResolver::ResolveLatest(const api::TenantKey& key) {
+  const auto latest = Fetch(key);
+  if (!latest) return Fail(latest.error());
+  if (const auto pending = ReadKeyStatus(**latest, region_).pending) {
+    if (const auto found = ring_.Find(pending->label); !found) return Fail(found.error());
+  }
+  return Resolve(*latest);
+}
+
+Result<api::TenantKeyPtr> KeyResolver::Fetch(const api::TenantKey& key) {
+  const auto object = kube::ListOne(api_, api::kTenantKeys, key.meta.key, {});
+  if (!object) return Fail(object.error());
+  const auto view = kube::ParseOnThread(object->dump(-1, ' ', false, Json::error_handler_t::replace));
+  auto latest = view ? api::DecodeTenantKey(*view) : Fail(view.error());
+  if (!latest) return Fail(std::move(latest).error());
+  if (latest->meta.uid != key.meta.uid)
+    return Fail(Error::NotFound("the TenantKey " + key.meta.key.ToString() + " was deleted"));
+  return std::make_shared<const api::TenantKey>(*std::move(latest));
+}
+
+void KeyResolver::Forget(const kube::ObjectKey& key) {
+  const std::scoped_lock lock(mutex_);
+  resolved_.erase(key);
+}
+
+}  // namespace rempart::keys

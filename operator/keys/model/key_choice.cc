@@ -1,0 +1,55 @@
+#include "operator/keys/model/key_choice.h"
+
+#include <algorithm>
+
+namespace rempart::keys {
+namespace {
+
+const Returning* FindDecision(const api::TenantKey& key, const Region* region) {
+  if (region == nullptr) return nullptr;
+  const auto it = std::ranges::find_if(region->returning, [&](const Returning& entry) {
+    return (entry.ns.empty() || entry.ns == key.meta.key.ns) &&
+           (entry.name.empty() || entry.name == key.meta.key.name) && key.meta.created <= entry.created_until;
+  });
+  return it == region->returning.end() ? nullptr : &*it;
+}
+
+// The one that the entry names; else the one in use, so that a key which appears later replaces none; else the newest.
+LinePtr FindFormer(const api::TenantKey& key, const std::vector<LinePtr>& lines, const Returning& entry,
+                   const KeyStatus& status) {
+  LinePtr newest;
+  for (const LinePtr& line : lines) {
+    if (line->id == key.meta.uid || (!entry.key_uid.empty() && line->id != entry.key_uid)) continue;
+    if (status.IsAbout(*line)) return line;
+    newest = line;
+  }
+  return newest;
+}
+
+LineChoice ApplyDecision(const api::TenantKey& key, const std::vector<LinePtr>& lines, const Region* region,
+                         const KeyStatus& status) {
+  using Answer = LineChoice::Answer;
+  const auto own_at = std::ranges::find(lines, key.meta.uid, &Line::id);
+  const LinePtr own = own_at == lines.end() ? nullptr : *own_at;
+  const Returning* decision = FindDecision(key, region);
+  // An entry for many keys, as after a restore, takes no key away from a TenantKey that has its own.
+  if (decision != nullptr && decision->former && (!own || (!decision->ns.empty() && !decision->name.empty()))) {
+    if (LinePtr former = FindFormer(key, lines, *decision, status)) return {Answer::kHas, former, own};
+    if (!own || (!decision->key_uid.empty() && decision->key_uid != own->id)) return {Answer::kFormerMissing, nullptr};
+  }
+  if (own) return {Answer::kHas, own};
+  return {decision != nullptr || lines.empty() ? Answer::kMakes : Answer::kWaits, nullptr};
+}
+
+}  // namespace
+
+LineChoice ChooseLine(const api::TenantKey& key, const std::vector<LinePtr>& lines, const Region* region,
+                      const KeyStatus& status) {
+  if (status.latest > 0 && std::ranges::none_of(lines, [&](const LinePtr& line) { return status.IsAbout(*line); }))
+    return {LineChoice::Answer::kMissing, nullptr};
+  LineChoice choice = ApplyDecision(key, lines, region, status);
+  choice.behind = choice.line && status.IsAbout(*choice.line) && choice.line->latest().version < status.latest;
+  return choice;
+}
+
+}  // namespace rempart::keys

@@ -1,0 +1,204 @@
+#include "operator/keys/version_creator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "operator/keys/key_plan.h"
+#include "src/base/log.h"
+
+namespace rempart::keys {
+namespace {
+
+constexpr int kMaxClaimAttempts = 40;
+constexpr int kPoliteAttempts = 20;  // that wait for another replica's claim, before they complete it
+constexpr std::chrono::milliseconds kBetweenAttempts{25};
+constexpr std::chrono::seconds kRecentClaim{3};
+
+// Destroys a staged key that certainly has no claim.
+class StagedKey {
+ public:
+  explicit StagedKey(pkcs11::Token& token) : token_(token) {}
+  ~StagedKey() {
+    if (!label.empty()) (void)token_.Destroy(label);
+  }
+  StagedKey(const StagedKey&) = delete;
+  StagedKey& operator=(const StagedKey&) = delete;
+  std::string label;
+
+ private:
+  pkcs11::Token& token_;
+};
+
+// The API server did not store the write, for certain.
+bool WasRejected(const Error& error) { return error.http_status >= 400 && error.http_status < 500; }
+
+}  // namespace
+
+Result<KeyLabel> VersionCreator::Rotate(const api::TenantKeyPtr& key) {
+  auto label = Create(key, false);
+  if (!label) return Fail(std::move(label).error());
+  return **std::move(label);
+}
+
+bool VersionCreator::IsRecent(const PendingVersion& pending) const {
+  return std::chrono::abs(deps_.clock.Now() - pending.label.created) < kRecentClaim;
+}
+
+Result<std::optional<KeyLabel>> VersionCreator::Create(api::TenantKeyPtr key, bool first) {
+  StagedKey staged(deps_.token);
+  for (int attempt = 0; attempt < kMaxClaimAttempts; ++attempt) {
+    if (attempt > 0) {
+      auto latest = deps_.resolver.Fetch(*key);
+      if (!latest) return Fail(std::move(latest).error());
+      key = *std::move(latest);
+    }
+    if (const auto other = FindClaim(*key)) {
+      if (attempt < kPoliteAttempts && IsRecent(*other)) {
+        if (attempt > 0) deps_.clock.SleepFor(kBetweenAttempts, {});  // the first may have seen an outdated cache
+      } else if (Status done = CompleteAbandoned(key, *other); !done) {
+        return Fail(std::move(done).error());
+      }
+      continue;
+    }
+    auto label = NextLabel(key, first);
+    if (!label || !*label) return label;
+    if (staged.label.empty()) {
+      std::string name =
+          fmt::format("{}{:016x}{:016x}", pkcs11::kStagedPrefix, deps_.random.Next(), deps_.random.Next());
+      const bool signs = (*label)->algorithm == api::KeyAlgorithm::kEcdsaP256;
+      if (Status made = deps_.token.Stage(name, signs ? pkcs11::KeyType::kEcP256 : pkcs11::KeyType::kAes256); !made)
+        return Fail(Error::Transient("the HSM is unavailable: " + made.error().message));
+      staged.label = std::move(name);
+    }
+    const PendingVersion pending{staged.label, **label};
+    const auto claimed = Claim(*key, pending);
+    if (!claimed && claimed.error().kind == ErrorKind::kConflict) continue;
+    if (claimed || !WasRejected(claimed.error())) staged.label.clear();
+    if (!claimed) return Fail(claimed.error());
+    const auto renamed = Rename(pending);
+    if (!renamed) return Fail(renamed.error());
+    if (!*renamed) return Fail(Error::Transient("the HSM lost the key that it had just created"));
+    // The version exists. If this write fails, the reconciler repeats it.
+    if (Status published = Publish(*claimed, pending); !published)
+      log::Warn("a new version is not in its TenantKey's status yet", {{"error", published.error()}});
+    deps_.created(pending.label, false);
+    return label;
+  }
+  return Fail(Error::Transient("other versions of the key are being created: try again"));
+}
+
+Result<std::optional<KeyLabel>> VersionCreator::NextLabel(const api::TenantKeyPtr& key, bool first) {
+  const auto choice = deps_.resolver.Resolve(key);
+  if (!choice) return Fail(Error::Transient("the HSM is unavailable: " + choice.error().message));
+  KeyLabel label{deps_.region,
+                 key->meta.key.ns,
+                 key->meta.key.name,
+                 key->meta.uid,
+                 key->algorithm,
+                 1,
+                 std::chrono::floor<std::chrono::seconds>(deps_.clock.Now())};
+  if (first) return choice->answer == LineChoice::Answer::kMakes ? std::optional(label) : std::nullopt;
+  if (!choice->line || choice->behind)
+    return Fail(Error::Transient(fmt::format(
+        "the HSM lacks the latest version of the key {}: none is created until it is back", key->meta.key.ToString())));
+  label.line = choice->line->id;
+  label.version = choice->line->latest().version + 1;
+  if (label.version > static_cast<std::int64_t>(KeyRing::kMostVersions))
+    return Fail(Error::Invalid(
+        fmt::format("the key has {} versions, which is the limit: create another TenantKey", KeyRing::kMostVersions)));
+  return label;
+}
+
+std::optional<PendingVersion> VersionCreator::FindClaim(const api::TenantKey& key) {
+  if (auto pending = ReadKeyStatus(key, deps_.region).pending) return pending;
+  const std::scoped_lock lock(mutex_);
+  const auto it = pruned_.find(key.meta.uid);
+  return it == pruned_.end() ? std::nullopt : std::optional(it->second);
+}
+
+Result<api::TenantKeyPtr> VersionCreator::Claim(const api::TenantKey& key, const PendingVersion& pending) {
+  auto written = WriteStatus(key, {{"pending", {{"staged", pending.staged}, {"label", ToText(pending.label)}}}});
+  if (!written || ReadKeyStatus(**written, deps_.region).pending) return written;
+  if (deps_.has_other_replicas()) {
+    Error error = Error::Transient(
+        "the CRD of TenantKey is outdated, and several replicas need its status.pending: apply "
+        "the current CRDs");
+    error.http_status = 422;  // nothing was stored
+    return Fail(std::move(error));
+  }
+  const std::scoped_lock lock(mutex_);
+  if (!pruned_.try_emplace(key.meta.uid, pending).second) return Fail(Error::Conflict("the version is claimed"));
+  return written;
+}
+
+// Whether the version exists. A key only ever goes from the staged label to the final one, so they are tried in this
+// order.
+Result<bool> VersionCreator::Rename(const PendingVersion& pending) {
+  for (const bool last_try : {false, true}) {
+    const Status renamed = deps_.token.Rename(pending.staged, ToText(pending.label));
+    if (renamed) {
+      deps_.ring.Add(pending.label);
+      return true;
+    }
+    auto found = renamed.error().kind == ErrorKind::kNotFound ? deps_.ring.Find(pending.label) : Fail(renamed.error());
+    if (found && !*found && !last_try) {
+      if (Status again = deps_.token.Reconnect(); !again) found = Fail(std::move(again).error());
+    }
+    if (!found) return Fail(Error::Transient("the HSM is unavailable: " + found.error().message));
+    if (*found) return true;
+  }
+  return false;
+}
+
+Status VersionCreator::CompleteAbandoned(const api::TenantKeyPtr& key, const PendingVersion& pending) {
+  const bool known = deps_.ring.Has(pending.label);
+  const auto exists = known ? Result<bool>(true) : Rename(pending);
+  if (!exists) return Fail(exists.error());
+  if (*exists && !known) deps_.created(pending.label, true);
+  if (!*exists) log::Warn("a key was lost while it was created; it was never used", {{"label", ToText(pending.label)}});
+  return Publish(key, pending);
+}
+
+// The versions are written with the end of the claim: the next claim must not hide this version from other replicas.
+Status VersionCreator::Publish(api::TenantKeyPtr key, const PendingVersion& pending) {
+  {
+    const std::scoped_lock lock(mutex_);
+    pruned_.erase(key->meta.uid);
+  }
+  for (int attempt = 0;; ++attempt) {
+    const auto stored = ReadKeyStatus(*key, deps_.region).pending;
+    if (!stored || stored->staged != pending.staged) return {};
+    const auto choice = deps_.resolver.Resolve(key);
+    if (!choice) return Fail(choice.error());
+    Json status = Json::object();
+    if (choice->line && !choice->behind) {
+      status = VersionsStatus(*choice->line, deps_.ring.PublicKeysOf(*choice->line, kMaxVersionsInStatus));
+      status["region"] = deps_.region;
+    }
+    status["pending"] = nullptr;
+    const auto written = WriteStatus(*key, status);
+    if (written) return {};
+    if (written.error().kind != ErrorKind::kConflict || attempt == kPoliteAttempts) return Fail(written.error());
+    auto latest = deps_.resolver.Fetch(*key);
+    if (!latest) return Fail(std::move(latest).error());
+    key = *std::move(latest);
+  }
+}
+
+Result<api::TenantKeyPtr> VersionCreator::WriteStatus(const api::TenantKey& key, const Json& status) {
+  const Json body = {{"metadata", {{"resourceVersion", std::to_string(key.meta.resource_version)}}},
+                     {"status", status}};
+  const auto reply =
+      deps_.api.Patch(api::kTenantKeys, key.meta.key, kube::PatchType::kMerge, body.dump(), false, {}, "status");
+  if (!reply) return Fail(reply.error());
+  const auto view = kube::ParseOnThread(reply->body);
+  auto written = view ? api::DecodeTenantKey(*view) : Fail(view.error());
+  if (!written) return Fail(Error::Transient("the API server's answer cannot be read: " + written.error().message));
+  return std::make_shared<const api::TenantKey>(*std::move(written));
+}
+
+}  // namespace rempart::keys

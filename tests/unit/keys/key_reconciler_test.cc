@@ -1,0 +1,137 @@
+#include "operator/keys/key_reconciler.h"
+
+#include <gmock/gmock.h>
+
+#include <memory>
+
+#include "tests/unit/keys/fake_tenant_keys.h"
+#include "tests/unit/keys/fakes.h"
+#include "tests/unit/keys/key_replica.h"
+#include "tests/unit/kube/temp_dir.h"
+
+namespace rempart::keys::key_reconciler_test {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+const kube::ObjectKey kName{"acme", "payments"};
+
+struct Context final : kube::ReconcileContext, kube::EventRecorder {
+  const kube::ObjectKey& key() const override { return name; }
+  std::stop_token stop() const override { return {}; }
+  void Wrote(const kube::StoreProgress& /*store*/, std::uint64_t /*version*/) override {}
+  void Record(kube::Event /*event*/) override {}
+  kube::ObjectKey name = kName;
+};
+
+class KeyReconcilerTest : public ::testing::Test {
+ protected:
+  KeyReconcilerTest() { Start(); }
+  // Another process on the same HSM and state folder.
+  void Start() {
+    if (journal_) journal_->Save().value();
+    replica_ = std::make_unique<test::KeyReplica>(token_, api_, clock_, ++starts_);
+    journal_ = std::make_unique<KeyJournal>(state_.path() + "/tenant-keys", "france");
+    reconciler_ = std::make_unique<KeyReconciler>(KeyReconcilerDeps{
+        replica_->facts, replica_->ring, replica_->resolver, replica_->creator, *journal_, uses_, api_, context_,
+        clock_, Rules{"france", true}, 0,
+        [this](const LedgerEntry& entry) { records_.push_back(entry.event + " " + entry.operation + entry.reason); },
+        [this](const kube::ObjectKey& key) { enqueued_.push_back(key.name); }});
+  }
+  void Create(const std::string& uid) {
+    api::TenantKey key = test::MakeKey();
+    key.meta.uid = uid;
+    api_.Create(key);
+  }
+  void Decide(bool former) {
+    Region region;
+    region.meta = test::MetaOf("", "france", "region");
+    region.returning = {{"acme", "payments", region.meta.created, former}};
+    replica_->facts.regions.Put(region);
+  }
+  // What the ledger was told.
+  std::vector<std::string> Settle() {
+    for (int i = 0; i < 3; ++i) {
+      replica_->facts.keys.Put(*api_.Read(kName));
+      EXPECT_TRUE(reconciler_->Reconcile(context_));
+    }
+    return std::exchange(records_, {});
+  }
+
+  SimClock clock_;
+  test::FakeToken token_;
+  test::FakeTenantKeys api_;
+  kube::test::TempDir state_;
+  UseCounts uses_;
+  Context context_;
+  std::uint64_t starts_ = 0;
+  std::unique_ptr<test::KeyReplica> replica_;
+  std::unique_ptr<KeyJournal> journal_;
+  std::unique_ptr<KeyReconciler> reconciler_;
+  std::vector<std::string> records_, enqueued_;
+};
+
+TEST_F(KeyReconcilerTest, RecordsDeletionsAndDecisionsOnce) {
+  Create("first");
+  EXPECT_THAT(Settle(), ElementsAre("key-made create"));
+  Create("second");
+  EXPECT_THAT(Settle(), ElementsAre("key-deleted "));
+  EXPECT_EQ(api_.StatusOf(kName)["state"], "Waiting");
+  Decide(false);
+  EXPECT_THAT(Settle(), ElementsAre("key-made create", "decision NewKey"));
+  EXPECT_EQ(api_.StatusOf(kName)["keyUID"], "second");
+  Decide(true);
+  EXPECT_THAT(Settle(), ElementsAre("decision FormerKey"));
+  EXPECT_EQ(api_.StatusOf(kName)["keyUID"], "first");
+  Start();
+  Decide(true);
+  EXPECT_THAT(Settle(), IsEmpty());
+}
+
+TEST_F(KeyReconcilerTest, RecordsADeletionThatHappenedWhileItWasDown) {
+  Create("first");
+  Settle();
+  Start();
+  ASSERT_THAT(journal_->Names(), ElementsAre(kName));
+  EXPECT_TRUE(reconciler_->Reconcile(context_));
+  EXPECT_THAT(records_, ElementsAre("key-deleted "));
+  EXPECT_THAT(journal_->Names(), IsEmpty());
+}
+
+TEST_F(KeyReconcilerTest, TheStatusFollowsTheHsm) {
+  Create("first");
+  Settle();
+  const std::string label = token_.labels().at(0);
+  ASSERT_TRUE(token_.Rename(label, "elsewhere"));
+  ASSERT_TRUE(replica_->ring.Load());
+  Settle();
+  EXPECT_EQ(api_.StatusOf(kName)["conditions"][0]["reason"], "KeyMissing");
+  EXPECT_THAT(token_.labels(), ElementsAre("elsewhere"));
+  ASSERT_TRUE(token_.Rename("elsewhere", label));
+  ASSERT_TRUE(replica_->ring.Load());
+  Settle();
+  EXPECT_EQ(api_.StatusOf(kName)["state"], "Active");
+}
+
+TEST_F(KeyReconcilerTest, ANamespaceCreatesOneKeyAtATime) {
+  Create("first");
+  for (const auto& key : {test::MakeKey("same-tenant"), test::MakeKey("other-tenant", "beta")})
+    replica_->facts.keys.Put(*api_.Create(key));
+  api_.before_write = [this] {
+    Context other;
+    for (const kube::ObjectKey& name : {kube::ObjectKey{"acme", "same-tenant"}, {"beta", "other-tenant"}}) {
+      other.name = name;
+      EXPECT_TRUE(reconciler_->Reconcile(other));
+    }
+    enqueued_.clear();
+    return Status();
+  };
+  Settle();
+  EXPECT_EQ(api_.StatusOf({"beta", "other-tenant"})["latestVersion"], 1);
+  EXPECT_TRUE(api_.StatusOf({"acme", "same-tenant"}).empty());
+  EXPECT_THAT(enqueued_, testing::Contains("same-tenant"));
+}
+
+}  // namespace
+}  // namespace rempart::keys::key_reconciler_test

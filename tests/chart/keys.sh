@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # The chart's key service on a control plane of its own, with simulated pods: an upgrade from the chart of the commit below,
-# a pod that never becomes ready, RBAC, and several replicas in a locked-down namespace.
+# a pod that never becomes ready, RBAC, and several replicas in a locked-down namespace. The real program runs once, outside
+# the cluster, with the chart's arguments, Secrets and service account.
 #
-# Usage: tests/chart/keys.sh        exit status 77 if the clone lacks that commit
+# Usage: tests/chart/keys.sh BIN_DIR        exit status 77 if the clone lacks that commit
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/../../hack/lib.sh"
 
@@ -12,7 +13,9 @@ if ! our_git cat-file -e "$BEFORE" 2>/dev/null; then
   exit 77
 fi
 source "$ROOT/hack/test.d/own_cluster.sh" chart-keys
+source "$ROOT/hack/test.d/key_service.sh"
 
+program=$(realpath "${1:?give the folder with rempart-keys}")/rempart-keys
 ns=rempart-system
 k() { kubectl -n "$ns" "$@"; }
 install() { helm install rempart "$1" -n "$ns" --skip-crds --set profiles.install=false,keys.enabled=true "${@:2}" >"$state/notes"; }
@@ -133,6 +136,58 @@ expect_access true rempart-keys update '' configmaps '' rempart-revoked-1 "$ns"
 expect_access false rempart-keys get '' configmaps '' settings default
 expect_access false rempart-keys get '' secrets '' rempart-keys-pin "$ns"
 say "ok only the admin account may take a backup, and the service reads no Secret and no tenant's ConfigMap"
+
+# --- the program, as the pod would run it
+declare_keys >/dev/null
+mkdir -p "$state"/{etc/pin,etc/tls,tokens,state}
+for file in pin/pin tls/tls.crt tls/tls.key tls/ca.crt; do
+  k get secret "rempart-keys-${file%/*}" -o json | jq -r --arg key "${file#*/}" '.data[$key]' | base64 -d >"$state/etc/$file"
+done
+say "directories.tokendir = $state/tokens" >"$state/softhsm2.conf"
+cp "$KUBECONFIG" "$state/kubeconfig"
+kubectl --kubeconfig "$state/kubeconfig" config set-credentials keys --token="$(k create token rempart-keys)" >/dev/null
+kubectl --kubeconfig "$state/kubeconfig" config set-context --current --user=keys --namespace="$ns" >/dev/null
+# arguments containers|initContainers: the first one's, with the mounts in $state and without the fixed ports
+arguments() {
+  k get pod rempart-keys-0 -o json | jq -r --arg etc "$state/etc" \
+    ".spec.$1[0] | (.command[1:] + .args)[] | sub(\"/etc/rempart-keys\"; \$etc) | sub(\"-addr=.*\"; \"-addr=0\")"
+}
+mapfile -t prepare < <(arguments initContainers)
+mapfile -t serve < <(arguments containers)
+address=127.0.0.1:$(($(<"$CACHE/clusters/$name/ports") + 9))
+export SOFTHSM2_CONF=$state/softhsm2.conf
+"$program" "${prepare[@]}" >/dev/null
+REMPART_REPLICA=rempart-keys-0 POD_NAMESPACE=$ns KUBECONFIG=$state/kubeconfig \
+  "$program" "${serve[@]}" --listen "$address" --state-dir "$state/state" >"$state/operator.log" 2>&1 &
+operator=$!
+# post PATH JSON: as a client that knows the service by its full name
+post() {
+  curl -sS --fail-with-body --max-time 20 --noproxy '*' --cacert "$state/etc/tls/ca.crt" --connect-to "::$address" -H "X-Vault-Token: ${token:-}" \
+    -d "$2" "https://rempart-keys.$ns.svc.cluster.local:8200/v1/$1"
+}
+log_in() { post auth/kubernetes/login "{\"role\":\"any\",\"jwt\":\"$jwt\"}" >"$state/login" 2>&1; }
+kubectl wait -n acme tenantkeys --all --for=condition=Ready --timeout=60s >/dev/null
+jwt=$(kubectl create token friend -n acme --audience rempart-keys --bound-object-kind Pod --bound-object-name friend)
+for _ in 1 2; do # the first revocation creates the pod's ConfigMap, and the second updates it
+  wait_until 30 log_in || die "no login: $(<"$state/login")"
+  token=$(jq -r .auth.client_token "$state/login")
+  post transit/keys/payments/rotate '{}' >/dev/null
+  post transit/encrypt/payments '{"plaintext":"aGVsbG8="}' | jq -e .data.ciphertext >/dev/null
+  post auth/token/revoke-self '{}'
+done
+[[ $(k get configmaps -l rempart.dev/revoked-logins=france -o name) ]] || die 'no ConfigMap has the revocations'
+kill_operator
+if grep -i forbidden "$state/operator.log"; then die "the chart's RBAC denies a request of the service"; fi
+
+help=$("$program" serve --help)
+flags=$(helm template rempart "$ROOT/charts/rempart" --show-only templates/keys.yaml --values - <<X | grep -oE -e '- "?--[a-z-]+' | tr -d '" ' | cut -c 2-
+keys: {enabled: true, region: france, replicas: 2, hsm: {module: /p11.so, pinSecretName: pin}, ledger: {compress: "on",
+  startNewAfter: ["1:$(printf %064d 0)"],
+  archive: {url: "http://s3.example/bucket", region: fr-par, credentialsSecretName: s3, caSecretName: ca, allowPlainHTTP: true}}}
+X
+)
+for flag in $flags; do grep -qE -e "${flag}[ ,]" <<<"$help" || die "rempart-keys serve has no $flag"; done
+say "ok the program serves with the chart's arguments, certificate and RBAC, and has all $(wc -l <<<"$flags") flags that the chart can set"
 
 # --- the example of the docs, as it is printed
 # shellcheck disable=SC2016  # Markdown's backquotes

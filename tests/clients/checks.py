@@ -17,6 +17,12 @@ class Service:
     tokens: str  # command; with "friend" or "stranger" behind it, it prints a service account token of that pod
     cipher: str  # name of an aes256-gcm key: friend may encrypt and decrypt
     signer: str  # name of an ecdsa-p256 key: friend may sign and verify
+    can_restart: bool  # whether restart() works
+
+    def restart(self) -> None:
+        """Returns when hack/clients has started a new process, and that is ready."""
+        print("restart the service", flush=True)
+        input()
 
     def jwt(self, who: str) -> str:
         return subprocess.run([*shlex.split(self.tokens), who], capture_output=True, text=True, check=True, timeout=60).stdout.strip()

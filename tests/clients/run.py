@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Drives clients that people use with Vault against a running key service. `hack/test clients` sets one up.
 
-Usage: run.py --address URL --ca FILE --tokens COMMAND [--cipher KEY] [--signer KEY] [hvac] [sops]
+Usage: run.py --address URL --ca FILE --tokens COMMAND [--cipher KEY] [--signer KEY] [--can-restart] [hvac] [sops]
   --tokens  a command that prints a service account token; behind it stands whose: friend (whom both keys allow) or
             stranger (an account of the same namespace, whom neither allows)
+  --can-restart  the caller restarts the service when this prints "restart the service", and then answers with a line
 Its last line is `clients: N checks passed, M failed`; exit status 1 when one failed.
 """
 import argparse
@@ -22,6 +23,7 @@ def main() -> int:
         parser.add_argument(f"--{name}", required=True)
     parser.add_argument("--cipher", default="payments")
     parser.add_argument("--signer", default="receipts")
+    parser.add_argument("--can-restart", action="store_true")
     parser.add_argument("clients", nargs="*", choices=[[], *CLIENTS])
     arguments = vars(parser.parse_args())
     chosen = arguments.pop("clients") or list(CLIENTS)

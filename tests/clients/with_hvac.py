@@ -2,6 +2,7 @@
 import subprocess
 import tempfile
 from base64 import b64decode, urlsafe_b64decode
+from functools import partial
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -102,6 +103,42 @@ def batches(checks: Checks, service: Service) -> None:
                     len(results) == 2 and results[0].get("plaintext") == texts[0] and results[1].get("error", "") != "", error.text)
 
 
+def parameters(checks: Checks, service: Service) -> None:
+    """Each works, or is refused by name."""
+    one = client(service)
+    transit, key, text = one.secrets.transit, service.cipher, base64(TEXT)
+    for name, value in (("nonce", base64(bytes(12))), ("convergent_encryption", True)):
+        checks.refused(f"{name} is refused", InvalidRequest, name, partial(transit.encrypt_data, key, plaintext=text, **{name: value}))
+    for name, value in (("context", base64("a")), ("associated_data", base64("a")), ("key_version", 1)):
+        checks.refused(f"{name} beside a batch is refused", InvalidRequest, name,
+                       partial(transit.encrypt_data, key, batch_input=[{"plaintext": text}], **{name: value}))
+    checks.refused("a misspelt member of an item is refused", InvalidRequest, "contxt",
+                   lambda: transit.encrypt_data(key, batch_input=[{"plaintext": text, "contxt": base64("a")}]))
+    sealed = transit.encrypt_data(key, plaintext=text, convergent_encryption=False, type="aes256-gcm96")["data"]["ciphertext"]
+    checks.equal("default values are accepted", transit.decrypt_data(key, ciphertext=sealed)["data"]["plaintext"], text)
+    checks.refused("an exportable key is refused", InvalidRequest, "exportable", lambda: transit.create_key(key, exportable=True))
+
+    made = one.write_data(f"transit/datakey/plaintext/{key}", data={"associated_data": base64("a")})["data"]
+    opened = transit.decrypt_data(key, ciphertext=made["ciphertext"], associated_data=base64("a"))["data"]["plaintext"]
+    checks.equal("a data key decrypts with its associated data", opened, made["plaintext"])
+    checks.refused("and not without", InvalidRequest, "", lambda: transit.decrypt_data(key, ciphertext=made["ciphertext"]))
+
+
+def restart(checks: Checks, service: Service) -> None:
+    if not service.can_restart:
+        print(f"skip  {checks.part}: needs --can-restart")
+        return
+    kept, revoked = client(service), hvac.Client(url=service.address, verify=service.ca)
+    revoked.auth.kubernetes.login(role="web", jwt=service.jwt("friend") + "\n")
+    checks.that("a login accepts a token with a trailing newline", revoked.is_authenticated())
+    revoked.auth.token.revoke_self()
+    sealed = kept.secrets.transit.encrypt_data(service.cipher, plaintext=base64(TEXT))["data"]["ciphertext"]
+    service.restart()
+    checks.equal("a login survives a restart", kept.secrets.transit.decrypt_data(service.cipher, ciphertext=sealed)["data"]["plaintext"],
+                 base64(TEXT))
+    checks.that("and so does a revocation", not revoked.is_authenticated())
+
+
 def signatures(checks: Checks, service: Service) -> None:
     transit = client(service).secrets.transit
     key, message = service.signer, TEXT.encode()
@@ -199,4 +236,4 @@ def the_rest(checks: Checks, service: Service) -> None:
     checks.equal("and so does the seal's status", one.sys.is_sealed(), False)
 
 
-TESTS = [login, encryption, contexts, batches, signatures, refusals, stolen_token, the_rest]
+TESTS = [login, encryption, contexts, batches, parameters, signatures, refusals, stolen_token, the_rest, restart]

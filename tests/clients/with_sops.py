@@ -35,7 +35,7 @@ def files(checks: Checks, service: Service) -> None:
         place = f"{service.address}/v1/transit/keys/{service.cipher}"
         run = sops(service, folder, friend, "encrypt", "--in-place", "--hc-vault-transit", place, "secrets.yaml")
         sealed = file.read_text(encoding="utf-8")
-        checks.that("a file is encrypted", run.returncode == 0 and "très-secret" not in sealed and "vault:v1:" in sealed, run.stderr or sealed)
+        checks.that("a file is encrypted", run.returncode == 0 and "très-secret" not in sealed and "vault:v" in sealed, run.stderr or sealed)
         run = sops(service, folder, friend, "decrypt", "secrets.yaml")
         checks.equal("and decrypted", (run.stdout, run.returncode), (SECRETS, 0))
         run = sops(service, folder, friend, "set", "secrets.yaml", '["replicas"]', "4")

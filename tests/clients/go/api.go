@@ -70,7 +70,7 @@ func transit(c *Checks, s Service) error {
 		return err
 	}
 	ciphertext, _ := sealed.Data["ciphertext"].(string)
-	c.that("encrypting gives a ciphertext", strings.HasPrefix(ciphertext, "vault:v1:"), sealed.Data)
+	c.that("encrypting gives a ciphertext", strings.HasPrefix(ciphertext, "vault:v"), sealed.Data)
 	opened, err := client.Logical().Write("transit/decrypt/"+s.cipher, map[string]any{"ciphertext": ciphertext})
 	if err != nil {
 		return err

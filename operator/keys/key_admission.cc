@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
@@ -14,6 +15,8 @@ namespace {
 constexpr std::chrono::seconds kMaxQueueWait{3};
 // For each namespace while the ledger's volume is nearly full: the rest then lasts days, whoever filled it.
 constexpr std::int64_t kLowSpaceRate = 10, kLowSpaceBurst = 100;
+// Each revocation rewrites its pod's record, up to 100 kB, in etcd or on the volume.
+constexpr std::int64_t kRevocationRate = 5, kRevocationBurst = 500;
 
 const NamespaceLimit* FindLimit(const Region& region, const std::string& ns) {
   const NamespaceLimit* general = nullptr;
@@ -39,8 +42,9 @@ Status KeyService::ChooseKey(Asked& asked, std::int64_t version) {
   using Answer = LineChoice::Answer;
   const api::TenantKey& key = *asked.sight.key;
   auto choice = parts_.resolver.Resolve(asked.sight.key);
-  const bool may_lag =
-      choice && (choice->line ? choice->line->Find(version) == nullptr : choice->answer == Answer::kMakes);
+  const auto has_version = [version](const LinePtr& line) { return line && line->Find(version) != nullptr; };
+  const bool may_lag = choice && (choice->line ? !has_version(choice->line) && !has_version(choice->replaced)
+                                               : choice->answer == Answer::kMakes);
   if (may_lag && options_.may_have_replicas) {
     const auto turn = AwaitTurn(asked, lookups_);
     if (!turn) return Fail(turn.error());
@@ -98,6 +102,17 @@ Status KeyService::CheckRates(const Asked& asked, std::int64_t uses) {
   if (!exceeded) return {};
   const std::string why =
       fmt::format("rate limit exceeded: {} allows {} a second", exceeded->charge->bucket, exceeded->charge->per_second);
+  return Fail(Refuse(asked, {Reason::kRateLimited, TooManyRequests(why, exceeded->retry_after)}));
+}
+
+Status KeyService::CheckRevocationRate(const Asked& asked) {
+  const std::array<RateLimiter::Charge, 1> charge{
+      {{"revocations of " + asked.session->ns, kRevocationRate, kRevocationBurst}}};
+  const auto exceeded = rates_.Take(charge, parts_.clock.Mono());
+  if (!exceeded) return {};
+  const std::string why =
+      fmt::format("rate limit exceeded: a namespace may revoke {} tokens a second; keep a token for several requests",
+                  kRevocationRate);
   return Fail(Refuse(asked, {Reason::kRateLimited, TooManyRequests(why, exceeded->retry_after)}));
 }
 

@@ -45,8 +45,12 @@ Verdict UsedBefore(const KeyObservation& observed, Language language) {
     several +=
         fmt::format("{}{} ({})", several.empty() ? "" : ", ", line->id, FormatTime(line->versions.front().created));
   if (observed.lines.size() > 1)
-    several = Say(language, ". FormerKey takes the newest, unless keyUID names one of: {}",
-                  ". FormerKey prend la plus récente, sauf si keyUID désigne l'une de : {}", several);
+    several = Say(language,
+                  ". The name had several keys, so it needs an entry of its own, before any for all keys. FormerKey "
+                  "takes the newest, unless keyUID names one of: {}",
+                  ". Ce nom a eu plusieurs clés : il lui faut sa propre entrée, avant celles pour toutes les clés. "
+                  "FormerKey prend la plus récente, sauf si keyUID désigne l'une de : {}",
+                  several);
   else
     several.clear();
   return {

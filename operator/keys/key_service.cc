@@ -249,6 +249,7 @@ Result<Session> KeyService::Renew(const Caller& caller, Duration /*wish*/) {
 Status KeyService::Revoke(const Caller& caller) {
   Asked asked(*this, caller, "logout");
   if (Status known = Know(asked); !known) return known;
+  if (Status allowed = CheckRevocationRate(asked); !allowed) return allowed;
   if (Status revoked = parts_.sessions.Revoke(*asked.session); !revoked) return revoked;
   return AppendOrCount(EntryOf(asked, "logout"));
 }

@@ -128,6 +128,7 @@ class KeyService final : public Operations {
   Status Admit(Asked& asked, const std::vector<api::KeyOperation>& needs, std::int64_t uses, std::int64_t version = 0);
   Status ChooseKey(Asked& asked, std::int64_t version);
   Status CheckRates(const Asked& asked, std::int64_t uses);
+  Status CheckRevocationRate(const Asked& asked);
   Result<FairQueue::Permit> AwaitTurn(const Asked& asked, FairQueue& queue, int weight = 1);
   Error Refuse(const Asked& asked, Refusal refusal, std::int64_t count = 0);
   Status Record(const Asked& asked, const Done& done);

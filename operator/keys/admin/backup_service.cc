@@ -67,6 +67,17 @@ Status BackupService::CheckReplaceable() const {
   return {};
 }
 
+// The next start keeps a copy of the token that it replaces, and exits if it cannot.
+Status BackupService::CheckKeepable() const {
+  const auto folders = FindTokenFolders(options_.token_folder, options_.token_label);
+  if (!folders) return Fail(folders.error());
+  for (const std::string& name : *folders) {
+    if (const auto files = ReadTokenContent(options_.token_folder + "/" + name); !files)
+      return Fail(Error(files.error()).While("keep a copy of the token that the restore replaces"));
+  }
+  return {};
+}
+
 Result<bool> BackupService::Receive(const RestorePiece& piece, const std::function<void()>& progress) {
   if (Status embedded = CheckEmbedded(); !embedded) return Fail(std::move(embedded).error());
   if (piece.size > kMaxBackupBytes || piece.offset > piece.size || piece.bytes.size() > piece.size - piece.offset) {
@@ -97,6 +108,7 @@ Result<bool> BackupService::Receive(const RestorePiece& piece, const std::functi
   }
   if (Status replaceable = piece.force ? Status() : CheckReplaceable(); !replaceable)
     return Fail(std::move(replaceable).error());
+  if (Status keepable = CheckKeepable(); !keepable) return Fail(std::move(keepable).error());
   progress();
   if (Status staged = StageRestore(options_.state_dir, bytes); !staged) return Fail(std::move(staged).error());
   return true;

@@ -35,6 +35,7 @@ class BackupService {
   Status CheckEmbedded() const;
   Result<TokenBackup> ReadToken(const std::function<void()>& progress) const;
   Status CheckReplaceable() const;
+  Status CheckKeepable() const;
 
   const AdminDeps& deps_;
   const AdminOptions& options_;

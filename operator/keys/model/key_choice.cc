@@ -32,8 +32,15 @@ LineChoice ApplyDecision(const api::TenantKey& key, const std::vector<LinePtr>& 
   const auto own_at = std::ranges::find(lines, key.meta.uid, &Line::id);
   const LinePtr own = own_at == lines.end() ? nullptr : *own_at;
   const Returning* decision = FindDecision(key, region);
-  // An entry for many keys, as after a restore, takes no key away from a TenantKey that has its own.
-  if (decision != nullptr && decision->former && (!own || (!decision->ns.empty() && !decision->name.empty()))) {
+  const bool by_name = decision != nullptr && !decision->ns.empty() && !decision->name.empty();
+  const bool uses_former = !(own && status.IsAbout(*own)) &&
+                           std::ranges::any_of(lines, [&](const LinePtr& line) { return status.IsAbout(*line); });
+  // Without its entry, a corrected TenantKey must not go back to the mistaken key.
+  if (decision == nullptr && uses_former) return {Answer::kWaits, nullptr};
+  // An entry for many keys, as after a restore, takes no key away from a TenantKey that uses its own.
+  if (decision != nullptr && decision->former && (!own || uses_former || by_name)) {
+    // Nor does it guess among several: the newest may be a mistake that was corrected.
+    if (!by_name && !uses_former && decision->key_uid.empty() && lines.size() > 1) return {Answer::kWaits, nullptr};
     if (LinePtr former = FindFormer(key, lines, *decision, status)) return {Answer::kHas, former, own};
     if (!own || (!decision->key_uid.empty() && decision->key_uid != own->id)) return {Answer::kFormerMissing, nullptr};
   }

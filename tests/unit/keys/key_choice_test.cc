@@ -41,11 +41,25 @@ TEST_F(ChooseLineTest, OfAFormerNameTheRegionsAdminsDecide) {
   EXPECT_EQ(Decide({"acme", "payments", created_, true}).line, newer_);
   EXPECT_EQ(Decide({"acme", "payments", created_, true, "older"}).line, older_);
   EXPECT_EQ(Decide({"acme", "payments", created_, false}).answer, Answer::kMakes);
-  EXPECT_EQ(Decide({"", "", created_, true}).line, newer_) << "all, after a cluster was restored";
   EXPECT_EQ(Decide({"acme", "other", created_, true}).answer, Answer::kWaits);
   EXPECT_EQ(Decide({"beta", "", created_, true}).answer, Answer::kWaits);
   EXPECT_EQ(Decide({"acme", "payments", created_ - std::chrono::seconds(1), true}).answer, Answer::kWaits)
       << "it was created after the admin had looked";
+}
+
+TEST_F(ChooseLineTest, AnEntryForAllDoesNotGuessAmongSeveralKeys) {
+  EXPECT_EQ(Decide({"", "", created_, true}).answer, Answer::kWaits);
+  EXPECT_EQ(Decide({"", "", created_, true}, {.latest = 1, .key_uid = "newer"}).line, newer_) << "it is in use";
+  lines_ = {older_};
+  EXPECT_EQ(Decide({"", "", created_, true}).line, older_);
+}
+
+TEST_F(ChooseLineTest, ACorrectionIsUndoneOnlyOnPurpose) {
+  lines_.push_back(own_);
+  const KeyStatus corrected{.latest = 1, .key_uid = "newer"};
+  EXPECT_EQ(ChooseLine(key_, lines_, &region_, corrected).answer, Answer::kWaits);
+  EXPECT_EQ(Decide({"", "", created_, true}, corrected).line, newer_);
+  EXPECT_EQ(Decide({"acme", "payments", created_, false}, corrected).line, own_);
 }
 
 TEST_F(ChooseLineTest, FormerKeyNeverCreatesAKey) {

@@ -407,6 +407,14 @@ TEST_F(KeyServiceTest, RateLimitsOfKeysAndNamespacesGiveA429) {
   EXPECT_TRUE(service_.Encrypt(pod, "payments", {{"x"}}));
 }
 
+TEST_F(KeyServiceTest, RevocationsAreRateLimited) {
+  for (int i = 0; i < 500; ++i) ASSERT_TRUE(service_.Revoke(LogIn()));
+  const Caller pod = LogIn();
+  EXPECT_EQ(service_.Revoke(pod).error().http_status, 429);
+  clock_.Advance(seconds(1));
+  EXPECT_TRUE(service_.Revoke(pod));
+}
+
 TEST_F(KeyServiceTest, OneTenantCannotFillTheLastOfTheDisk) {
   Add(MakeKey("theirs", "beta"));
   facts_.pods.Put(MakePod("api-1", "beta"));

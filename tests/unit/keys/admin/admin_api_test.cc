@@ -111,6 +111,13 @@ TEST_F(AdminApiTest, RestoreOverKeysNeedsForce) {
   EXPECT_EQ(replica.records.back().event, "restore");
 }
 
+TEST_F(AdminApiTest, ARestoreThatCouldNotKeepTheTokenIsNotStaged) {
+  const std::string backup = Backup();
+  replica.dir.Write("tokens/t1/large.object", std::string(kMaxTokenBytes, 'x'));
+  EXPECT_THAT(Restore(backup, true).body, HasSubstr("use a volume snapshot"));
+  EXPECT_FALSE(Staged());
+}
+
 TEST_F(AdminApiTest, RestoreIntoAnEmptyTokenNeedsNoOpenHsm) {
   replica.has_keys = Fail(Error::Transient("the HSM is closed"));
   replica.dir.Remove("tokens/t1/a.object");

@@ -24,6 +24,17 @@ void ForEachEntry(const std::filesystem::path& folder, F visit) {
   for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) visit(*at);
 }
 
+// The kernel takes some 10 ms to release it when the process dies, and releases high descriptors first. So it gets one
+// above those of clients: else the process outlives its connections, and strace hangs if it detaches just then.
+int OpenInotify() {
+  constexpr int kAboveConnections = 4096;
+  const int low = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+  const int high = low < 0 ? -1 : ::fcntl(low, F_DUPFD_CLOEXEC, kAboveConnections);
+  if (high < 0) return low;
+  ::close(low);
+  return high;
+}
+
 Status SyncPath(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   const int error = fd >= 0 && ::fsync(fd) == 0 ? 0 : errno;
@@ -52,7 +63,7 @@ Status TokenSync::Sync() {
 
 // Without inotify (its instances are limited), each Sync looks at all files.
 void TokenSync::Watch() {
-  if (inotify_ < 0) inotify_ = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+  if (inotify_ < 0) inotify_ = OpenInotify();
   watched_.clear();
   bool all = true;
   ForEachEntry(folder_, [&](const std::filesystem::directory_entry& token) {

@@ -5,7 +5,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
 
 copy=$(mktemp -d "${TMPDIR:-/tmp}/rempart-runner.XXXXXX")
 trap 'rm -rf "$copy"' EXIT
-mkdir -p "$copy"/{bin,hack/test.d,build/bin,build/tsan}
+mkdir -p "$copy"/{bin,hack/test.d,tests/chart,build/bin,build/tsan}
 cp -r "$ROOT"/hack/{test,lib.sh,control-plane} "$copy/hack"
 cd "$copy"
 unset TEST_MINUTES TEST_PARTS
@@ -20,7 +20,7 @@ expect() { # STATUS PATTERN [SUITE]: of hack/test and its output
   [[ $status == "$1" && $output =~ $2 ]] || die "expected exit status $1 and '$2', got $status and:"$'\n'"$output"
 }
 
-for file in hack/{bootstrap,build,cluster}; do stub "$file" ''; done
+for file in hack/{bootstrap,build,cluster} tests/chart/keys.sh; do stub "$file" ''; done
 for file in "$ROOT"/hack/test.d/*; do stub "hack/test.d/${file##*/}" ''; done
 for name in demo clients verify; do stub "hack/$name" "echo '$name: 1 checks passed, 0 failed'"; done
 stub bin/ninja "printf 'bin/%s: CXX_EXECUTABLE_LINKER\n' unit_stub cluster_tests fault_tests"

@@ -37,7 +37,7 @@ CLOSED = {
     "tenantkeys": ["allow", "operations"],
 }
 NOT_ALLOW_LISTS = {
-    "sovereignregions": ["namespaceSelector.matchExpressions", "namespaceSelector.matchExpressions.values"],
+    "sovereignregions": ["namespaceSelector.matchExpressions", "namespaceSelector.matchExpressions.values", "tenantKeys.rateLimits"],
     "hostingprofiles": ["refuse", "requiredNodeLabels"],
     "tenantkeys": [],
 }

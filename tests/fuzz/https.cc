@@ -11,6 +11,7 @@
 #include <array>
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -100,16 +101,24 @@ std::string SendInsideTls(int fd, unsigned how, std::string_view text) {
   const SslPtr ssl(SSL_new(context));
   SSL_set_max_proto_version(ssl.get(), (how & 0x10) != 0 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_set_fd(ssl.get(), fd);
-  fuzz::Must(SSL_connect(ssl.get()) == 1, "a good client gets its handshake");
+  // libFuzzer's timer interrupts a blocking call every few seconds.
+  const auto succeeds = [&](const auto& call) {
+    int result = call();
+    while (result <= 0 && (SSL_get_error(ssl.get(), result) == SSL_ERROR_WANT_READ ||
+                           SSL_get_error(ssl.get(), result) == SSL_ERROR_WANT_WRITE))
+      result = call();
+    return result > 0;
+  };
+  fuzz::Must(succeeds([&] { return SSL_connect(ssl.get()); }), "a good client gets its handshake");
   const std::size_t size = text.size() / ((how & 0x0f) + 1) + 1;
   for (std::size_t at = 0; at < text.size(); at += size) {
     const std::string_view piece = text.substr(at, size);
-    if (SSL_write(ssl.get(), piece.data(), static_cast<int>(piece.size())) <= 0) break;
+    if (!succeeds([&] { return SSL_write(ssl.get(), piece.data(), static_cast<int>(piece.size())); })) break;
   }
   shutdown(fd, SHUT_WR);
   std::string answers;
   std::array<char, 4096> block{};
-  for (std::size_t got = 0; SSL_read_ex(ssl.get(), block.data(), block.size(), &got) == 1;)
+  for (std::size_t got = 0; succeeds([&] { return SSL_read_ex(ssl.get(), block.data(), block.size(), &got); });)
     answers.append(block.data(), got);
   ERR_clear_error();
   return answers;
@@ -123,6 +132,8 @@ std::size_t Count(std::string_view text, std::string_view what) {
 
 void FuzzConnection(unsigned char how, std::string_view text) {
   static FuzzedServer server;
+  // The client's OpenSSL may send an alert after the client has shut its side down.
+  (void)std::signal(SIGPIPE, SIG_IGN);
   std::array<int, 2> fds{};
   fuzz::Must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds.data()) == 0, "there is a socket pair");
   if (how == 'R') {

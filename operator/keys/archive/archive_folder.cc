@@ -12,8 +12,8 @@
 #include <map>
 #include <memory>
 #include <string_view>
-#include <system_error>
 
+#include "operator/keys/ledger/disk_error.h"
 #include "operator/keys/ledger/ledger_folder.h"
 
 namespace rempart::keys {
@@ -24,11 +24,7 @@ constexpr mode_t kSegmentMode = 0640;               // as the ledger's own files
 constexpr std::size_t kCopyBytes = 128 * 1024;
 
 std::unexpected<Error> SystemFailure(std::string_view doing, std::string_view path) {
-  const int code = errno;
-  std::string text = fmt::format("{} {}: {}", doing, path, std::generic_category().message(code));
-  if (code == ENOENT) return Fail(Error::NotFound(std::move(text)));
-  if (code == EACCES || code == EPERM) return Fail(Error::Denied(std::move(text)));
-  return Fail(Error::Transient(std::move(text)));
+  return Fail(DiskError(doing, path, errno));
 }
 
 WallTime ModifiedAt(const struct stat& about) {

@@ -14,19 +14,14 @@
 #include <system_error>
 #include <utility>
 
+#include "operator/keys/ledger/disk_error.h"
+
 namespace rempart::keys {
 namespace {
 
 constexpr std::string_view kBegin = "ledger-", kEnd = ".jsonl";
 constexpr const char* kLock = "lock";
 constexpr mode_t kFolderMode = 0750, kFileMode = 0640;  // whoever ships logs may be in the group
-
-Error DiskError(std::string_view doing, const std::string& path, int error) {
-  const std::string text = fmt::format("{} {}: {}", doing, path, std::generic_category().message(error));
-  if (error == ENOENT) return Error::NotFound(text);
-  if (error == EACCES || error == EPERM) return Error::Denied(text);
-  return Error::Transient(text);
-}
 
 class Descriptor {
  public:

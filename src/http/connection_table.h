@@ -5,9 +5,11 @@
 #include <condition_variable>
 #include <list>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 
+#include "src/http/cpu_shares.h"
 #include "src/http/service_exchange.h"
 
 namespace rempart::http {
@@ -79,6 +81,8 @@ class ConnectionTable::Entry final : public ServiceWatcher {
   // Held by the thread that serves the connection, until epoll has it again. epoll may wake the next thread before
   // epoll_ctl returns, and that thread must not close the descriptor yet.
   std::mutex serving;
+  std::shared_ptr<CpuShares::Account> account;  // of its group; guarded by `serving`
+  int pool = CpuShares::kNoPool;                // in which it waits; guarded by `serving`
 
  private:
   friend class ConnectionTable;

@@ -13,6 +13,7 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <ctime>
 #include <future>
 #include <mutex>
 #include <optional>
@@ -20,10 +21,11 @@
 #include <utility>
 
 #include "src/http/connection_table.h"
+#include "src/http/cpu_shares.h"
 #include "src/http/listening.h"
 #include "src/http/server_tls.h"
-#include "src/http/service_crew.h"
 #include "src/http/service_exchange.h"
+#include "src/http/worker_pool.h"
 
 namespace rempart::http {
 namespace {
@@ -33,6 +35,7 @@ using std::chrono::milliseconds;
 constexpr auto kAcceptPause = milliseconds(50);    // when descriptors or memory have run out
 constexpr auto kDrainSilence = milliseconds(250);  // for a client that is connected to send its request
 constexpr auto kMaxDrain = milliseconds(5000);
+constexpr auto kProgressCheck = milliseconds(250);
 constexpr rlim_t kMaxDescriptors = rlim_t{1} << 20;
 
 std::string AddressOf(const sockaddr_storage& socket) {
@@ -48,6 +51,15 @@ std::string AddressOf(const sockaddr_storage& socket) {
   else
     inet_ntop(AF_INET6, &address, text, sizeof text);
   return text;
+}
+
+// The CPU time that the calling thread has used since it last called this.
+std::chrono::nanoseconds CpuSinceLastCall() {
+  thread_local std::chrono::nanoseconds before{0};
+  timespec time{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  const auto now = std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+  return now - std::exchange(before, now);
 }
 
 class TlsService final : public Service {
@@ -72,7 +84,7 @@ class TlsService final : public Service {
   }
 
   int port() const override { return listening_.port; }
-  bool ready() const { return crew_.ready() && wake_ >= 0; }
+  bool ready() const { return workers_.ready() && wake_ >= 0; }
 
   void Drain(milliseconds delay) override {
     draining_ = true;
@@ -95,12 +107,36 @@ class TlsService final : public Service {
     fcntl(listening_.fd, F_SETFL, O_NONBLOCK);
     std::optional<Accepted> accepted;  // and not yet admitted
     auto sweep = Clock::now();
+    auto check = sweep;
     while (!stop_.stop_requested()) {
       if (Clock::now() >= sweep) sweep = table_.Sweep();
-      if (!accepted) accepted = Accept(sweep);
-      if (accepted && Admit(*accepted, sweep)) accepted.reset();
+      if (Clock::now() >= check) check = CheckLowPriorityPools();
+      const auto until = std::min(sweep, check);
+      if (!accepted) accepted = Accept(until);
+      if (accepted && Admit(*accepted, until)) accepted.reset();
     }
     if (accepted) close(accepted->fd);
+  }
+
+  // Returns when to call it again.
+  Clock::time_point CheckLowPriorityPools() {
+    const std::scoped_lock lock(pools_mutex_);
+    bool any = false;
+    for (const auto& pool : low_priority_) {
+      if (pool) pool->CheckProgress();
+      any = any || pool;
+    }
+    return Clock::now() + (any ? 1 : 4) * kProgressCheck;
+  }
+
+  // Null: no thread or descriptor is left for it.
+  WorkerPool* PoolAt(int index) {
+    if (index == CpuShares::kNoPool) return &workers_;
+    const std::scoped_lock lock(pools_mutex_);
+    auto& pool = low_priority_.at(static_cast<std::size_t>(index));
+    if (!pool) pool = std::make_unique<WorkerPool>(serve_, WorkerPool::Priority::kLow);
+    if (!pool->ready()) pool.reset();
+    return pool.get();
   }
 
   // Whether `fd` became readable; -1 for none.
@@ -142,18 +178,36 @@ class TlsService final : public Service {
     ConnectionTable::Entry* const entry = table_.Add(accepted.fd, accepted.peer, accepted.group, until);
     if (entry == nullptr) return false;
     std::unique_lock serving(entry->serving);
-    if (!stop_.stop_requested() && crew_.Await(accepted.fd, entry)) return true;
+    entry->account = shares_.AccountOf(accepted.group);
+    if (!stop_.stop_requested() && workers_.Await(accepted.fd, entry)) return true;
     serving.unlock();
     table_.Remove(*entry);
     return true;
   }
 
   // On a worker thread.
-  void Serve(ConnectionTable::Entry& entry, ServiceDesk& desk) {
+  std::chrono::nanoseconds Serve(ConnectionTable::Entry& entry, ServiceDesk& desk) {
     std::unique_lock serving(entry.serving);
-    if (entry.Serve(desk) && crew_.AwaitAgain(entry.fd(), &entry)) return;
+    const bool goes_on = ServeOrMove(entry, desk);
+    const std::chrono::nanoseconds cpu = CpuSinceLastCall();
+    entry.account->Charge(cpu);
     serving.unlock();
-    table_.Remove(entry);
+    shares_.Rebalance(Clock::now());
+    if (!goes_on) table_.Remove(entry);
+    return cpu;
+  }
+
+  // False: the connection is over. What a connection has sent stays unread while it moves, so its new pool wakes at
+  // once.
+  bool ServeOrMove(ConnectionTable::Entry& entry, ServiceDesk& desk) {
+    const WorkerPool* const current = PoolAt(entry.pool);
+    const int wanted = entry.account->pool();
+    if (const WorkerPool* const other = wanted == entry.pool ? nullptr : PoolAt(wanted)) {
+      current->Forget(entry.fd());
+      entry.pool = wanted;
+      return other->Await(entry.fd(), &entry);
+    }
+    return entry.Serve(desk) && current->AwaitAgain(entry.fd(), &entry);
   }
 
   const ServiceOptions options_;
@@ -175,8 +229,13 @@ class TlsService final : public Service {
   bool listens_ = true;
   int backlog_left_ = SOMAXCONN;
 
-  ServiceCrew crew_{
-      [this](void* entry, ServiceDesk& desk) { Serve(*static_cast<ConnectionTable::Entry*>(entry), desk); }};
+  CpuShares shares_;
+  const WorkerPool::Serve serve_ = [this](void* entry, ServiceDesk& desk) {
+    return Serve(*static_cast<ConnectionTable::Entry*>(entry), desk);
+  };
+  std::mutex pools_mutex_;
+  std::array<std::unique_ptr<WorkerPool>, CpuShares::kPools> low_priority_;  // guarded by pools_mutex_
+  WorkerPool workers_{serve_, WorkerPool::Priority::kNormal};
   std::thread acceptor_;
 };
 

@@ -1,7 +1,7 @@
 // An HTTPS server for an API: requests with bodies, many connections, handlers that may block. (Health and metrics have
 // the small server of server.h.)
 //
-// A connection has a thread only while there is something to do for it (service_crew.h). What comes and goes may be
+// A connection has a thread only while there is something to do for it (worker_pool.h). What comes and goes may be
 // secret, so it is wiped once it is done with.
 #pragma once
 
@@ -66,8 +66,9 @@ struct ServiceOptions {
   ServiceLimits limits;
   // The body of answers that no handler gave (400, 408, 413, 417, 431, 500, 503). Without: `why` as plain text.
   std::function<std::string(int status, std::string_view why)> error_body;
-  // The group that a peer shares connections and large bodies with, such as its namespace. "" or no function: the peer
-  // is a group of its own. Called once for each connection, on the thread that accepts them: it must not block.
+  // The group that a peer shares connections, large bodies and CPU time with, such as its namespace. "" or no function:
+  // the peer is a group of its own. Called once for each connection, on the thread that accepts them: it must not
+  // block.
   std::function<std::string(const std::string& peer)> group_of = {};
 };
 

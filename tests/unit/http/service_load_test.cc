@@ -1,5 +1,6 @@
 // The HTTPS service with stuck handlers, many connections, several groups of peers, and while it drains.
 #include <gmock/gmock.h>
+#include <sched.h>
 
 #include <atomic>
 #include <chrono>
@@ -65,6 +66,32 @@ TEST_F(ServiceLoadTest, AnswersForAStuckHandler) {
   TlsPeer head(port);
   head.Send("HEAD /hold HTTP/1.1\r\n\r\n");
   EXPECT_THAT(head.ReadAll(), EndsWith("\r\n\r\n"));
+}
+
+TEST_F(ServiceLoadTest, AGroupAboveItsCpuShareRunsAtLowPriorityAndIsStillServedWhenItsHandlersBlock) {
+  constexpr int kHeld = 40;  // more than a low-priority pool's threads
+  const int port = Start([this](const ServiceRequest& request, const std::stop_token&) -> ServiceReply {
+    if (request.target == "/hold") {
+      if (held.fetch_add(1) + 1 == kHeld) all_held.Set();
+      release.Wait(120);
+    }
+    const auto until = std::chrono::steady_clock::now() + milliseconds(request.target == "/burn" ? 50 : 0);
+    while (std::chrono::steady_clock::now() < until) {
+    }
+    return {.body = sched_getscheduler(0) == SCHED_IDLE ? "low" : "normal"};
+  });
+  group = "quiet";
+  TlsPeer quiet(port);
+  ASSERT_THAT(quiet.Ask("GET", "/"), EndsWith("normal"));
+  group = "noisy";
+  std::vector<std::unique_ptr<TlsPeer>> noisy(kHeld);
+  for (auto& peer : noisy) peer = std::make_unique<TlsPeer>(port);
+  bool low = false;
+  for (int i = 0; i < 1000 && !low; ++i) low = noisy.front()->Ask("GET", "/burn").ends_with("low");
+  ASSERT_TRUE(low);
+  for (const auto& peer : noisy) peer->Send(kHold);
+  EXPECT_TRUE(all_held.Wait(60));
+  EXPECT_THAT(quiet.Ask("GET", "/"), EndsWith("normal"));
 }
 
 TEST_F(ServiceLoadTest, StuckHandlersLeaveRoomForNewConnections) {

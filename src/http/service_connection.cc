@@ -83,9 +83,11 @@ ssize_t ServiceConnection::Receive(void* data, std::size_t size) {
 
 ssize_t ServiceConnection::Transmit(const void* data, std::size_t size) {
   for (;;) {
-    if (!Arm(sending_)) return NotNow();
-    const ssize_t sent = send(fd_, data, size, blocks_ ? MSG_NOSIGNAL : MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent >= 0 || !blocks_ || (errno != EAGAIN && errno != EINTR)) return sent;
+    // On a busy machine the time for the close_notify can pass before this thread runs: it is still sent if it fits.
+    const bool in_time = Arm(sending_), waits = blocks_ && in_time;
+    if (!in_time && !broken_) return NotNow();
+    const ssize_t sent = send(fd_, data, size, waits ? MSG_NOSIGNAL : MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (sent >= 0 || !waits || (errno != EAGAIN && errno != EINTR)) return sent;
     sending_.set = milliseconds::zero();
   }
 }

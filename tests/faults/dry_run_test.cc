@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "operator/api/gate_object.h"
+#include "src/base/json_members.h"
 #include "tests/faults/own_region.h"
 #include "tests/support/events.h"
 #include "tests/support/fault_proxy.h"
@@ -149,6 +150,10 @@ TEST_F(DryRun, TellsEachPlanOnceAndWritesNothing) {
     region_.Create(MakeWorkload(ns, "elsewhere", leaving));
     ASSERT_TRUE(region_.AwaitSettled(6)) << op->Output();
     ASSERT_TRUE(cluster_.Await(api::kAdmissionPolicies, {"", policy}, [](const Json& p) { return p.is_object(); }));
+    // They follow the nodes' labels a moment later, and a dry run would plan that write.
+    ASSERT_TRUE(cluster_.Await(api::kPerimeterParameters, {"", region_.id()}, [](const Json& parameters) {
+      return ValueAt(parameters, {"spec", "nodes"}).size() == 2;
+    }));
     op->Signal(SIGTERM);
     ASSERT_EQ(op->Wait(30s), 0);
   }

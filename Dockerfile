@@ -1,4 +1,4 @@
-# The image of the operator and of the key service: both programs, the libraries they load (with SoftHSM, for those who have
+# The image of the operator, the key service and the airlock: the programs, the libraries they load (with SoftHSM, for those who have
 # no HSM), the public CA certificates and the time zones; no shell, no package manager, not root.
 #
 #   docker build --build-arg COMMIT="$(git rev-parse --short HEAD)" -t registry.example/rempart/rempart-operator:0.1.0 .
@@ -19,9 +19,9 @@ COPY . .
 ARG COMMIT=unknown
 ARG JOBS=
 RUN cmake --preset release -B build -DREMPART_COMMIT="$COMMIT" \
- && cmake --build build --target rempart-operator rempart-keys ${JOBS:+--parallel "$JOBS"} \
- && strip build/bin/rempart-operator build/bin/rempart-keys \
- && hack/image-root /image build/bin/rempart-operator build/bin/rempart-keys /usr/lib/softhsm/libsofthsm2.so \
+ && cmake --build build --target rempart-operator rempart-keys rempart-airlock ${JOBS:+--parallel "$JOBS"} \
+ && strip build/bin/rempart-operator build/bin/rempart-keys build/bin/rempart-airlock \
+ && hack/image-root /image build/bin/rempart-operator build/bin/rempart-keys build/bin/rempart-airlock /usr/lib/softhsm/libsofthsm2.so \
  && install -D -m 644 LICENSE /image/usr/share/doc/rempart/copyright
 
 FROM scratch

@@ -124,6 +124,35 @@ keys:
     # The HSM and the bucket: [{to: [{ipBlock: {cidr: 192.0.2.7/32}}], ports: [{port: 1792}]}]
     egress: []
 
+# rempart-airlock: receives suppliers' releases into a quarantine, evaluates them, and promotes approved ones (docs/airlock-reception.md).
+airlock:
+  enabled: false
+  # The only part that connects to the outside.
+  receiver:
+    # false where releases arrive in archives only.
+    enabled: true
+    # A pull Secret with logins to pull from suppliers and to push to the quarantine.
+    registryLoginSecretName: ""
+    # Such as HTTPS_PROXY and NO_PROXY: [{name: …, value: …}]
+    env: []
+    # If set, a NetworkPolicy allows only these rules, DNS and networkPolicy.apiServer.
+    egress: []
+    # The chart's nodeSelector if empty.
+    nodeSelector: {}
+    resources:
+      requests: {cpu: 50m, memory: 32Mi}
+      limits: {memory: 256Mi}
+  evaluator:
+    # A pull Secret with logins to pull from the quarantine and to push to the region's registry.
+    registryLoginSecretName: ""
+    env: []
+    egress: []
+    nodeSelector: {}
+    # Parsing an SBOM takes several times its size.
+    resources:
+      requests: {cpu: 50m, memory: 64Mi}
+      limits: {memory: 1Gi}
+
 # Holds the operator to what it has to reach: DNS, the API server, and the services that airlocks name.
 networkPolicy:
   enabled: false

@@ -42,6 +42,15 @@ spec:
             description: The rules.
             type: object
             required: [region, registry, signatures, approvals, waves]
+            x-kubernetes-validations:
+            - rule: has(self.quarantine) || !(has(self.source) || has(self.evidence))
+              fieldPath: .quarantine
+              reason: FieldValueRequired
+              message: is needed for source and evidence; name a registry that nodes cannot pull from
+            - rule: "!has(self.quarantine) || has(self.quarantine.registry.prefix) || self.quarantine.registry.host != self.registry.host"
+              fieldPath: .quarantine.registry.prefix
+              reason: FieldValueRequired
+              message: is needed where the quarantine is in the region's own registry; name a project that nodes cannot pull from
             properties:
               region:
                 description: The SovereignRegion whose workloads are updated.
@@ -52,7 +61,7 @@ spec:
                 x-kubernetes-validations:
                 - {rule: self == oldSelf, message: cannot be changed; make another Airlock}
               registry:
-                description: The region's own registry, which has the images already.
+                description: The region's own registry, which nodes pull from.
                 type: object
                 required: [host]
                 properties:
@@ -68,6 +77,120 @@ spec:
                     description: The authorities that its certificate is verified with, in PEM; those of the system without it.
                     type: string
                     maxLength: 65536
+              source:
+                description: What the receiver copies into the quarantine. A change of it voids no approval.
+                type: object
+                required: [channels]
+                properties:
+                  registry:
+                    description: The supplier's registry. Leave it out where releases arrive in archives only.
+                    $from: registry_address
+                  every:
+                    description: How often the registry is polled. 10m if unset.
+                    $from: duration
+                  channels:
+                    description: A release is the same version tag on each image of a channel.
+                    type: array
+                    minItems: 1
+                    maxItems: 100
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys: [name]
+                    items:
+                      type: object
+                      required: [name, images]
+                      properties:
+                        name:
+                          description: The channel of its Releases.
+                          $from: label_value
+                        versions:
+                          description: >-
+                            Which versions are received, such as ">=2.0.0 <3", "^2.4" or "2.x || 3.x". All if unset. Pre-releases match
+                            only a range that names a pre-release.
+                          type: string
+                          maxLength: 200
+                          pattern: '^ *(((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)?([ ,]+| *\|\| *))*((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)? *$'
+                        images:
+                          description: The images of each release.
+                          type: array
+                          minItems: 1
+                          maxItems: 50
+                          x-kubernetes-list-type: map
+                          x-kubernetes-list-map-keys: [name]
+                          items:
+                            type: object
+                            required: [name, repository]
+                            properties:
+                              name:
+                                description: The image's name in the Release.
+                                $from: label_value
+                              repository:
+                                description: Its repository, without the registry's host, such as acme/web.
+                                $from: repository
+              quarantine:
+                description: >-
+                  Where releases wait until they are approved. With it, a release is evaluated there, and rolls out only after it was
+                  promoted to the region's registry.
+                type: object
+                required: [registry]
+                properties:
+                  registry:
+                    description: A registry, or a project of one, that nodes cannot pull from.
+                    $from: registry_address
+                  minimum:
+                    description: How long after its creation a Release is promoted at the earliest. An urgent one waits at most its own soak.
+                    $from: duration
+              evidence:
+                description: What each image needs besides its signature.
+                type: object
+                properties:
+                  platforms:
+                    description: The platforms that need evidence, such as linux/amd64. All of an image's platforms if unset.
+                    type: array
+                    minItems: 1
+                    maxItems: 32
+                    x-kubernetes-list-type: set
+                    items: {type: string, maxLength: 64, pattern: '^[a-z0-9]+/[a-z0-9]+(/[a-z0-9.]+)?$'}
+                  sbom:
+                    description: An SBOM in SPDX or CycloneDX JSON, attested by a key of signatures or of vulnerabilities.signers.
+                    type: object
+                    required: [required]
+                    properties:
+                      required:
+                        description: Whether a release without one fails.
+                        type: boolean
+                  provenance:
+                    description: SLSA provenance v0.2 or v1, attested by a key of signatures.
+                    type: object
+                    required: [builders]
+                    properties:
+                      builders:
+                        description: The builder ids that are accepted, compared whole.
+                        type: array
+                        minItems: 1
+                        maxItems: 32
+                        x-kubernetes-list-type: set
+                        items: {type: string, minLength: 1, maxLength: 512}
+                  vulnerabilities:
+                    description: An attested report of Trivy or Grype for each platform.
+                    type: object
+                    required: [maxSeverity, signers]
+                    properties:
+                      maxSeverity:
+                        description: The highest severity that passes.
+                        type: string
+                        enum: [None, Low, Medium, High, Critical]
+                      allowUnknownSeverity:
+                        description: Whether findings without a severity pass. They do not if unset.
+                        type: boolean
+                      maxAge:
+                        description: How old a report may be when the release is approved. 168h if unset.
+                        $from: duration
+                      signers:
+                        description: Whose reports count.
+                        $from: evidence_signers
+                      vexSigners:
+                        description: Whose OpenVEX statements can dismiss a finding.
+                        $from: evidence_signers
               signatures:
                 description: >-
                   Whose signature an image needs. An image is verified when one key signed it that is named for its repository.
@@ -336,6 +459,39 @@ spec:
                 description: The metadata.generation that this status was worked out from.
                 type: integer
                 format: int64
+              reception:
+                description: What the receiver reports, by channel. The condition Receiving sums it up.
+                type: object
+                maxProperties: 200
+                additionalProperties:
+                  type: object
+                  properties:
+                    checked:
+                      description: When the supplier's registry was last polled.
+                      type: string
+                      format: date-time
+                    problems:
+                      description: What could not be received.
+                      type: array
+                      maxItems: 20
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        required: [reason, message]
+                        properties:
+                          version:
+                            description: The version that it is about, if it is about one.
+                            type: string
+                            maxLength: 128
+                          reason:
+                            description: Why, as one CamelCase word.
+                            type: string
+                            maxLength: 63
+                            pattern: ^[A-Z][A-Za-z]*$
+                          message:
+                            description: Why, for people.
+                            type: string
+                            maxLength: 1024
               history:
                 description: The releases that have ended, oldest first. An entry outlives its Release.
                 type: array

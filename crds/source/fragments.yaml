@@ -234,3 +234,50 @@ approval_records:
       name: {type: string, description: The approver's name in the Airlock.}
       key: {type: string, description: The id of the approver's key.}
       at: {type: string, format: date-time, description: When the cluster received the approval.}
+
+repository:
+  type: string
+  minLength: 1
+  maxLength: 253
+  pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+
+registry_address:
+  type: object
+  required: [host]
+  properties:
+    host:
+      description: Its host, with a port where it is not 443.
+      type: string
+      minLength: 1
+      maxLength: 253
+      pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?$
+    prefix:
+      description: A path before every repository's name, such as a Harbor project.
+      type: string
+      maxLength: 253
+      pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+    ca:
+      description: The CA certificates that its certificate is verified with, in PEM; the system's if unset.
+      type: string
+      maxLength: 65536
+
+evidence_signers:
+  type: array
+  minItems: 1
+  maxItems: 16
+  x-kubernetes-list-type: map
+  x-kubernetes-list-map-keys: [name]
+  items:
+    type: object
+    required: [name, publicKey]
+    properties:
+      name:
+        description: What the key is called here.
+        type: string
+        maxLength: 63
+        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+      publicKey:
+        description: An ECDSA or RSA key in PEM, as cosign's cosign.pub is.
+        type: string
+        minLength: 1
+        maxLength: 4096

@@ -24,6 +24,7 @@ spec:
     - {name: Version, type: string, jsonPath: .spec.version}
     - {name: State, type: string, jsonPath: .status.state}
     - {name: Verified, type: string, jsonPath: '.status.conditions[?(@.type=="Verified")].status'}
+    - {name: Evaluated, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Evaluated")].status'}
     - {name: Approved, type: string, jsonPath: '.status.conditions[?(@.type=="Approved")].status'}
     - {name: Message, type: string, priority: 1, jsonPath: .status.message}
     - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
@@ -129,6 +130,64 @@ spec:
                 description: The metadata.generation that this status was worked out from.
                 type: integer
                 format: int64
+              evaluation:
+                description: What the evaluator found in the quarantine. The conditions Evaluated and Promoted sum it up.
+                type: object
+                properties:
+                  uid: {description: "The metadata.uid of the Release that it is about.", type: string, maxLength: 64}
+                  attempt: {description: The attempt that it is about., type: integer, format: int32}
+                  rules: {description: "The digest of the Airlock's rules that were applied.", type: string, maxLength: 64}
+                  result: {description: "The worst of its checks, by the newest evidence.", type: string, enum: [Passed, Failed, Error]}
+                  message: {description: "The result, for people.", type: string, maxLength: 1024}
+                  checks:
+                    description: One for each image and each kind of evidence that the Airlock asks for.
+                    type: array
+                    maxItems: 201
+                    x-kubernetes-list-type: atomic
+                    items:
+                      type: object
+                      required: [name, result, reason]
+                      properties:
+                        image: {description: "The image's name in spec.images.", type: string, maxLength: 63}
+                        name: {description: What is checked., type: string, enum: [source, signature, sbom, provenance, vulnerabilities]}
+                        result: {description: Error means that the answer is not known., type: string, enum: [Passed, Failed, Error]}
+                        reason: {description: "Why, as one CamelCase word.", type: string, maxLength: 63}
+                        message: {description: "Why, for people.", type: string, maxLength: 1024}
+                        evidence:
+                          description: The digests of the blobs that the check used. An approval pins them.
+                          type: array
+                          maxItems: 256
+                          x-kubernetes-list-type: atomic
+                          items: {type: string, maxLength: 71}
+                  findings:
+                    description: How many vulnerabilities of each severity the newest reports have, without those that VEX dismisses.
+                    type: object
+                    maxProperties: 5
+                    additionalProperties: {type: integer, format: int32}
+                  blocking:
+                    description: The first 200 ids of the vulnerabilities above maxSeverity.
+                    type: array
+                    maxItems: 200
+                    x-kubernetes-list-type: atomic
+                    items: {type: string, maxLength: 128}
+                  accepted:
+                    description: The findings that approvers accepted, while that has not expired.
+                    type: array
+                    maxItems: 200
+                    x-kubernetes-list-type: atomic
+                    items:
+                      type: object
+                      properties:
+                        id: {description: "The vulnerability.", type: string, maxLength: 128}
+                        by: {description: "The approver.", type: string, maxLength: 63}
+                        reason: {description: "Why, in the approver's words.", type: string, maxLength: 200}
+                        until: {description: When it expires., type: string, format: date-time}
+                  promotion:
+                    description: Whether the images were copied to the region's registry.
+                    type: object
+                    properties:
+                      reason: {description: "Promoted, or what it waits for, as one CamelCase word.", type: string, maxLength: 63}
+                      message: {description: "The same, for people.", type: string, maxLength: 1024}
               state:
                 description: Where the release is.
                 type: string

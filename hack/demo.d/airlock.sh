@@ -1,7 +1,6 @@
 # shellcheck shell=bash disable=SC2154  # state, and the functions of the story, are those of hack/demo
 # A chapter of hack/demo: a supplier's updates arrive in stages.
 
-source "$ROOT/hack/test.d/supplier.sh"
 shop_pid='' prometheus_pid=''
 
 # The region's monitoring: the real Prometheus, which reads each second what the shop tells of its errors.
@@ -26,9 +25,9 @@ runs() { # NAME DIGEST
     becomes "deployment/$1" '.spec.template.spec.containers[0].image' "$host/acme/web@sha256:$2" -n acme
 }
 
-check 'the region has a registry of its own' start_registry
-check 'and its own monitoring' start_monitoring
-make_keys
+tell '' 'Another airlock has no quarantine: a pipeline copies its images and declares its Releases. They roll out in waves:'
+check 'its images are in a registry of the region' start_registry
+check 'the region has its own monitoring' start_monitoring
 kubectl patch sovereignregion france --type=merge -p '{"spec":{"images":{"registries":["registry.example","'"$host"'"]}}}' >/dev/null
 declare_airlock <<Y
   waves:

@@ -1,4 +1,4 @@
-# What `cmake --install` puts where. A component is a Debian package of hack/package: operator, keys, plugin.
+# What `cmake --install` puts where. A component is a Debian package of hack/package: operator, keys, airlock, plugin.
 set(DOC ${CMAKE_INSTALL_DATAROOTDIR}/doc)
 set(MAN ${CMAKE_INSTALL_MANDIR}/man1)
 set(generated ${CMAKE_BINARY_DIR}/install)
@@ -14,7 +14,7 @@ function(written_by program file)
                      COMMAND ${ARGN} > ${generated}/${file} DEPENDS ${program} ${CMAKE_SOURCE_DIR}/hack/package.d/man.py VERBATIM)
   set(made ${made} ${generated}/${file} PARENT_SCOPE)
 endfunction()
-foreach(pair rempart-operator=operator rempart-keys=keys kubectl-rempart=plugin)
+foreach(pair rempart-operator=operator rempart-keys=keys rempart-airlock=airlock kubectl-rempart=plugin)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 program)
   list(GET pair 1 component)

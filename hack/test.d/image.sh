@@ -19,8 +19,9 @@ public=(/usr/share/ca-certificates/mozilla/*.crt)
 in_image() { env -i "${enter[@]}" "$root" "/usr/bin/$1" "${@:2}"; }
 
 # openssl is added for this test: it loads the same libcrypto as the programs, with the same default paths.
-"$ROOT/hack/image-root" "$root" "$1/rempart-operator" "$1/rempart-keys" /usr/lib/softhsm/libsofthsm2.so /usr/bin/openssl
+"$ROOT/hack/image-root" "$root" "$1/rempart-operator" "$1/rempart-keys" "$1/rempart-airlock" /usr/lib/softhsm/libsofthsm2.so /usr/bin/openssl
 in_image rempart-operator --version
+in_image rempart-airlock --version
 mkdir -p "$root/etc/softhsm" "$root/tmp/tokens"
 say 'directories.tokendir = /tmp/tokens' >"$root/etc/softhsm/softhsm2.conf"
 say 12345678 >"$root/tmp/pin"

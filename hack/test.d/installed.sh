@@ -44,7 +44,7 @@ mount -t proc proc "$bare/proc"
 cp "$state"/here/*.deb "$bare/tmp/"
 chroot "$bare" sh -c 'apt-get update -q && apt-get install -qy --no-install-recommends /tmp/*.deb' >"$state/apt.log" 2>&1 ||
   { tail -n 20 "$state/apt.log" && exit 1; }
-for program in rempart-operator rempart-keys kubectl-rempart; do chroot "$bare" "$program" --version; done
+for program in rempart-operator rempart-keys rempart-airlock kubectl-rempart; do chroot "$bare" "$program" --version; done
 ! grep -lF "$ROOT/" "$bare"/usr/bin/{rempart-*,kubectl-rempart} || die "these programs have the checkout's path in them"
 # minbase leaves manual pages out as it installs them
 dpkg-deb --contents "$state"/here/kubectl-rempart_*.deb | grep -E '/(man1/kubectl-rempart.1.gz|completions/kubectl-rempart|copyright)$'

@@ -69,11 +69,12 @@ ship() { # VERSION: signed, declared and approved
   sign_image "$(image "$1")" && release "$1" "$(image "$1")" &&
     approve "$1" security-office 2>/dev/null && approve "$1" operations 2>/dev/null
 }
-declare_airlock() { # standard input: the rest of its spec
+# shellcheck disable=SC2120
+declare_airlock() { # [NAME]; standard input: the rest of its spec
   kubectl apply -f - >/dev/null <<Y
 apiVersion: rempart.dev/v1alpha1
 kind: Airlock
-metadata: {name: vendor}
+metadata: {name: ${1:-vendor}}
 spec:
   region: france
   registry: {host: "$host"}

@@ -9,6 +9,7 @@
 #include "operator/airlock/admission.h"
 #include "operator/airlock/gate_answer.h"
 #include "operator/airlock/membership.h"
+#include "operator/airlock/quarantine.h"
 #include "operator/api/conditions.h"
 #include "src/kube/status.h"
 
@@ -172,7 +173,8 @@ Candidate AirlockReconciler::MakeCandidate(const ReleaseRecord& record, const Pa
   const api::Release& release = *record.release;
   // A workload gets it once the region admits its images, which the status has said by then.
   const bool admitted = release.Usable() && record.verification.result == Verification::kVerified &&
-                        record.approval.enough && !release.released_into.empty() && !release.meta.deleting;
+                        record.approval.enough && !record.in_quarantine && !release.released_into.empty() &&
+                        !release.meta.deleting;
   // One that is deleted on its way is aborted: it would wait for its workloads, and newer ones for it.
   const bool aborted =
       release.aborted || record.stays_out || (release.meta.deleting && !IsFinal(record.progress.state));
@@ -201,7 +203,8 @@ bool AirlockReconciler::WriteRelease(ReleaseRecord& record, const ChannelPlan& p
                      .region = pass.airlock.region,
                      .language = pass.language,
                      .outdated = outdated,
-                     .airlock = &pass.airlock};
+                     .airlock = &pass.airlock,
+                     .in_quarantine = record.in_quarantine};
   if (record.stays_out)
     facts.progress.message =
         api::Say(pass.language, "this version was aborted or rolled back earlier, and stays out until `release resume`",
@@ -244,7 +247,8 @@ void AirlockReconciler::DeleteExpired(const ChannelRecords& records, const Chann
 Status AirlockReconciler::WriteOwn(Pass& pass) {
   const api::Airlock& airlock = pass.airlock;
   Tracked& tracked = pass.tracked;
-  const auto conditions = AirlockConditions(airlock, services_.caches, pass.language);
+  auto conditions = AirlockConditions(airlock, services_.caches, pass.language);
+  if (auto receiving = CheckReceiving(airlock, pass.deadlines)) conditions.push_back(*std::move(receiving));
   std::string text;
   for (const api::Condition& one : conditions) text += one.reason + one.message;
   const History* history = airlock.Usable() ? tracked.catalog.unwritten_history() : nullptr;

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "operator/airlock/status_json.h"
 #include "src/base/json.h"
 #include "src/crypto/dsse.h"
 
@@ -93,8 +94,27 @@ Judged JudgeOne(const api::ReleaseApproval& approval, const Json& wanted, std::s
 }  // namespace
 
 std::string ApprovalStatement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
-                              WallTime expires) {
-  return StatementText(Statement(release, airlock, cluster), expires);
+                              WallTime expires, const std::optional<EvidenceTerms>& terms) {
+  Json statement = Statement(release, airlock, cluster);
+  if (terms) {
+    statement["predicate"]["evidence"] = terms->digests;
+    for (const AcceptedFinding& one : terms->accepted)
+      statement["predicate"]["accepted"].push_back(
+          {{"id", one.id}, {"reason", one.reason}, {"until", FormatTime(one.until)}});
+  }
+  return StatementText(std::move(statement), expires);
+}
+
+std::optional<EvidenceTerms> ReadEvidenceTerms(const api::ReleaseApproval& approval) {
+  const Json statement = ParseJson(approval.envelope.payload, {.unique_keys = true}).value_or(Json());
+  const Json& predicate = ValueAt(statement, {"predicate"});
+  if (FindMember(predicate, "evidence") == nullptr) return std::nullopt;
+  EvidenceTerms terms;
+  for (std::string& digest : MemberTexts(predicate, "evidence")) terms.digests.insert(std::move(digest));
+  for (const Json& one : MemberList(predicate, "accepted"))
+    if (const auto until = MemberTime(one, "until"); until && !MemberText(one, "reason").empty())
+      terms.accepted.push_back({MemberText(one, "id"), MemberText(one, "reason"), *until});
+  return terms;
 }
 
 std::string StatementText(Json statement, WallTime expires) {

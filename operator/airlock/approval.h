@@ -7,6 +7,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,10 +25,23 @@ inline constexpr std::string_view kStatementType = "https://in-toto.io/Statement
 inline constexpr std::string_view kApprovalPayloadType = "application/vnd.in-toto+json";
 inline constexpr std::string_view kApprovalPredicate = "https://rempart.dev/release-approval/v1";
 
+struct AcceptedFinding {
+  std::string id, reason;
+  WallTime until{};
+};
+
+// Where the airlock has a quarantine, an approval also says what its approver has seen and accepted.
+struct EvidenceTerms {
+  std::set<std::string> digests;
+  std::vector<AcceptedFinding> accepted;
+};
+
 // The statement that approves this release, until `expires`. `cluster`: the uid of the namespace kube-system, which is
 // what clusters are told apart by. The same input gives the same bytes, so that several can sign one envelope.
 std::string ApprovalStatement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
-                              WallTime expires);
+                              WallTime expires, const std::optional<EvidenceTerms>& terms = std::nullopt);
+// What the approval's statement says of evidence; nothing if it says nothing. Not verified.
+std::optional<EvidenceTerms> ReadEvidenceTerms(const api::ReleaseApproval& approval);
 
 // Any statement for approvers, as it is signed.
 std::string StatementText(Json statement, WallTime expires);

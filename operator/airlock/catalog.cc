@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/airlock/admission.h"
+#include "operator/airlock/quarantine.h"
 #include "operator/airlock/version.h"
 #include "operator/api/conditions.h"
 #include "src/base/json_members.h"
@@ -98,6 +99,7 @@ void Catalog::Evaluate(ReleaseRecord& record, WallTime now) const {
     record.restored = false;
     record.stays_out = true;
   }
+  record.in_quarantine = !record.restored && IsInQuarantine(release, airlock);
 }
 
 void Catalog::ApplyRestore(const Restore& restore, ReleaseRecord& record) const {

@@ -26,8 +26,9 @@ struct ReleaseRecord {
   Approval approval;
   Progress progress;  // as its status has it
   HistoryEntry entry;
-  bool restored = false;   // approvers signed that it had rolled out, and its status does not say so yet
-  bool stays_out = false;  // by a restore or the history, and its status does not say so yet
+  bool restored = false;       // approvers signed that it had rolled out, and its status does not say so yet
+  bool in_quarantine = false;  // see IsInQuarantine
+  bool stays_out = false;      // by a restore or the history, and its status does not say so yet
   bool has_failures = false, has_stragglers = false;  // among the workloads that its status names
   bool settled = false;  // its status was written from all of the above; the reconciler sets it
 

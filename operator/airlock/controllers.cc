@@ -107,8 +107,13 @@ void WakePlainFollowers(cache::Caches& caches, const kube::Waker& follower) {
 // What is signed is asked anew where the release is new or has another attempt, or its airlock has other keys.
 void WakeVerifier(Memory& memory, const kube::Waker& release) {
   memory.stores.releases.AddListener([release](const auto& before, const auto& after) {
-    if (!before || !after || before->meta.uid != after->meta.uid || before->attempt != after->attempt)
+    if (!before || !after || before->meta.uid != after->meta.uid || before->attempt != after->attempt ||
+        before->promoted_under != after->promoted_under)
       release.Now(Changed(before, after).meta.key);
+  });
+  memory.stores.approvals.AddListener([release, &memory](const auto& before, const auto& after) {
+    if (before || after->restores.empty()) return;
+    for (const auto& one : memory.stores.ReleasesOf(after->restores)) release.Now(one->meta.key);
   });
   memory.stores.airlocks.AddListener([release, &memory](const auto& before, const auto& after) {
     if (before && after && before->rules_digest == after->rules_digest) return;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "operator/airlock/admission.h"
+#include "operator/airlock/quarantine.h"
 #include "operator/airlock/status_json.h"
 #include "operator/api/conditions.h"
 #include "src/base/json_members.h"
@@ -95,19 +96,29 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector
   const bool rolled_out = progress.state == State::kRolledOut;
   const bool ended = IsFinal(progress.state) && !rolled_out;
   std::string message = progress.message;
+  std::optional<QuarantineStatus> quarantine;
+  if (facts.airlock != nullptr && facts.airlock->reception)
+    quarantine = ReadQuarantineStatus(*facts.release, *facts.airlock);
+  const bool held = quarantine && facts.in_quarantine && facts.release->Usable();
+  if (held && !IsFinal(progress.state) && !IsWithdrawn(progress.state) && (message.empty() || facts.approval.enough))
+    message = quarantine->Obstacle(facts.approval);
   if (message.empty() && progress.state == State::kPending)
     message =
         facts.verification.result == Verification::kVerified ? facts.approval.message : facts.verification.message;
   if (facts.release->meta.deleting && !facts.used_by.empty())
     message = Say(facts.language, "is deleted once no workload runs it, as {} does",
                   "supprimée dès qu'aucune charge ne l'utilise, comme {}", facts.used_by);
-  return {Verified(facts, keys, before),
-          {"Approved", facts.approval.enough ? "True" : "False",
-           facts.approval.enough ? "QuorumMet" : "ApprovalsMissing", facts.approval.message},
-          Released(facts),
-          {"RolledOut", rolled_out ? "True" : "False", state, message},
-          {"Stalled", ended ? "True" : "False", state, ended ? message : ""},
-          {"Ready", rolled_out ? "True" : "False", state, message}};
+  std::vector<Condition> conditions{
+      held && facts.release->released_into.empty() ? quarantine->signature : Verified(facts, keys, before),
+      {"Approved", facts.approval.enough ? "True" : "False", facts.approval.enough ? "QuorumMet" : "ApprovalsMissing",
+       facts.approval.message},
+      Released(facts),
+      {"RolledOut", rolled_out ? "True" : "False", state, message},
+      {"Stalled", ended ? "True" : "False", state, ended ? message : ""},
+      {"Ready", rolled_out ? "True" : "False", state, message}};
+  if (quarantine && (held || quarantine->has_report))
+    conditions.insert(conditions.end(), {quarantine->evaluated, quarantine->promoted});
+  return conditions;
 }
 
 void Tell(const ReleaseFacts& facts, const Json& before, const std::vector<Condition>& conditions,
@@ -118,8 +129,10 @@ void Tell(const ReleaseFacts& facts, const Json& before, const std::vector<Condi
   for (const Condition& condition : conditions) {
     if (condition.type == "Ready" || condition.type == "Stalled" || api::SaidBefore(before, condition)) continue;
     if (condition.status != "True" && condition.type != "RolledOut" && !api::HasType(before, condition.type)) continue;
-    const bool bad = condition.status != "True" && facts.progress.state != State::kRollingOut &&
-                     facts.progress.state != State::kWaiting && facts.progress.state != State::kPending;
+    const bool on_its_way = facts.progress.state == State::kRollingOut || facts.progress.state == State::kWaiting ||
+                            facts.progress.state == State::kPending;
+    const bool bad =
+        condition.type == "Evaluated" ? condition.status == "False" : condition.status != "True" && !on_its_way;
     events.push_back({self, bad ? kube::Event::Type::kWarning : kube::Event::Type::kNormal, condition.reason,
                       condition.type, condition.message.empty() ? condition.reason : condition.message, std::nullopt});
   }
@@ -178,7 +191,9 @@ Happened HappenedTo(const ReleaseFacts& facts, const Progress& before) {
   };
   const bool may_run = release.Usable() && !release.meta.deleting && !release.aborted && !facts.outdated;
   happened.withdrawn = !may_run;
-  if (may_run && facts.verification.result == Verification::kVerified && !facts.approval.enough &&
+  const bool approvable = facts.in_quarantine ? ReadQuarantineStatus(release, *facts.airlock).approvable
+                                              : facts.verification.result == Verification::kVerified;
+  if (may_run && approvable && !facts.approval.enough &&
       is_one_of(state, {State::kPending, State::kRollingOut, State::kPaused}))
     happened.events.insert(api::Happening::kApprovalNeeded);
   if (is_one_of(state, {State::kGoingBack, State::kStopped}) && before.state != state && !release.aborted &&

@@ -39,9 +39,10 @@ struct ReleaseFacts {
   std::vector<Notice> notices{};
   bool outdated = false;                  // a newer one of its channel has rolled out
   const api::Airlock* airlock = nullptr;  // null if it is missing or invalid
+  bool in_quarantine = false;
 
   bool Admitted() const {
-    return release->Usable() && verification.result == Verification::kVerified && approval.enough;
+    return release->Usable() && verification.result == Verification::kVerified && approval.enough && !in_quarantine;
   }
 };
 
@@ -54,7 +55,8 @@ struct ReleaseStatusPlan {
   std::optional<bool> finalizer;    // to be set or taken off
 };
 
-// Conditions: Verified, Approved, Released, RolledOut, Stalled, and Ready, which is RolledOut's.
+// Conditions: Verified, Approved, Released, RolledOut, Stalled, and Ready, which is RolledOut's. With a quarantine
+// also Evaluated and Promoted.
 ReleaseStatusPlan PlanReleaseStatus(const ReleaseFacts& facts, WallTime now);
 
 }  // namespace rempart::airlock

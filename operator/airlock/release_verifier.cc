@@ -2,6 +2,7 @@
 
 #include "operator/airlock/admission.h"
 #include "operator/airlock/membership.h"
+#include "operator/airlock/quarantine.h"
 #include "operator/airlock/release_status.h"
 
 namespace rempart::airlock {
@@ -20,6 +21,9 @@ Result<kube::Outcome> ReleaseVerifier::Reconcile(kube::ReconcileContext& context
   }
   const auto airlock = stores_.airlocks.Get({"", release->airlock});
   if (!release->Usable() || !airlock || !airlock->Usable()) return kube::Outcome::AwaitChange();
+  // Its images are not in the registry yet, unless the cluster is being restored.
+  if (IsInQuarantine(*release, *airlock) && stores_.RestoresOf(release->airlock).empty())
+    return kube::Outcome::AwaitChange();
   // One that has rolled out is verified once more if its key was replaced: the supplier may have signed it again.
   const bool ended = HasEnded(*release);
   if (ended && (!IsProven(*release) || KeysStillCount(ReadRecordedKeys(*release), *release, *airlock)))

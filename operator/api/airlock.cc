@@ -79,7 +79,6 @@ bool IsHeaderValue(std::string_view text) {
   return text.size() <= 512 && FullMatch(text, pattern);
 }
 
-const TextRule kHostRule{IsHost, "a registry's host, like registry.example or registry.example:5000"};
 const TextRule kRepositoryRule{IsRepositoryPattern, "a repository like acme/web, acme/* or acme/**"};
 const TextRule kVersionRule{IsVersion, "a semantic version like 2.4.1"};
 const TextRule kImageRefRule{IsImageRef, "a repository with a digest, without the registry: acme/web@sha256:…"};
@@ -89,8 +88,6 @@ const TextRule kQueryRule{[](std::string_view text) { return !text.empty() && Co
                           "a query in PromQL, of at most 4096 characters"};
 const TextRule kObjectNameRule{[](std::string_view text) { return kNodeNameRule.holds(text); }, "an object's name"};
 const TextRule kKeyRule{[](std::string_view text) { return !text.empty(); }, "a public key in PEM"};
-const TextRule kCaRule{[](std::string_view text) { return text.size() <= kMaxCa; },
-                       "certificates in PEM, of at most 64 KiB"};
 
 template <class T>
 void RefuseTwice(const std::vector<T>& known, const std::string& name, const Field& at, SpecReader& reader) {
@@ -321,6 +318,10 @@ bool SegmentsMatch(std::string_view pattern, std::string_view path) {
 
 }  // namespace
 
+const TextRule kRegistryHostRule{IsHost, "a registry's host, like registry.example or registry.example:5000"};
+const TextRule kCaCertificatesRule{[](std::string_view text) { return text.size() <= kMaxCa; },
+                                   "certificates in PEM, of at most 64 KiB"};
+
 std::string_view ToString(Happening happening) {
   return std::ranges::find(kHappenings, happening, &std::pair<std::string_view, Happening>::second)->first;
 }
@@ -346,8 +347,8 @@ Result<Airlock> DecodeAirlock(kube::View object) {
   if (reader.Object(spec, Need::kRequired)) {
     airlock.region = reader.Text(spec["region"], kRegionNameRule, Need::kRequired);
     if (const Field registry = spec["registry"]; reader.Object(registry, Need::kRequired)) {
-      airlock.registry = reader.Text(registry["host"], kHostRule, Need::kRequired);
-      airlock.registry_ca = reader.Text(registry["ca"], kCaRule, Need::kOptional);
+      airlock.registry = reader.Text(registry["host"], kRegistryHostRule, Need::kRequired);
+      airlock.registry_ca = reader.Text(registry["ca"], kCaCertificatesRule, Need::kOptional);
     }
     reader.List(spec["signatures"], 1, kMaxAirlockKeys, "an object with name, publicKey and repositories",
                 [&](const Field& one) { ReadSignatory(one, reader, airlock.signatories); });
@@ -359,17 +360,20 @@ Result<Airlock> DecodeAirlock(kube::View object) {
       if (wave.windows.empty()) wave.windows = windows;
     if (const Field retention = spec["retention"]; reader.Object(retention, Need::kOptional))
       airlock.keep_releases = static_cast<int>(reader.Int(retention["keep"], 1, kMaxAmount, kMaxAmount));
-    airlock.services_ca = reader.Text(spec["ca"], kCaRule, Need::kOptional);
+    airlock.services_ca = reader.Text(spec["ca"], kCaCertificatesRule, Need::kOptional);
     reader.List(spec["notify"], 0, kMaxRecipients, "an object with name, address and events",
                 [&](const Field& one) { ReadRecipient(one, reader, airlock.recipients); });
+    airlock.reception = ReadReception(spec, airlock.registry, reader);
     // What the server keeps of it has one order of members, whoever wrote them in which.
     if (auto json = ParseJson(spec.value.Minified())) {
       json->erase("notify");
       json->erase("retention");
+      json->erase("source");
       airlock.rules_digest = crypto::Sha256Hex(json->dump());
     }
   }
   airlock.invalid = std::move(reader).TakeProblem();
+  airlock.reports = ReadChannelReports(object["status"]["reception"]);
   airlock.status_json = StatusText(object["status"], kMaxRolloutStatus);
   return airlock;
 }
@@ -409,6 +413,10 @@ Result<Release> DecodeRelease(kube::View object) {
   const kube::View status = object["status"];
   release.status_json = StatusText(status, kMaxRolloutStatus);
   release.state_since = release.meta.created;
+  if (const kube::View evaluation = status["evaluation"]; evaluation["uid"].Str() == release.meta.uid &&
+                                                          evaluation["attempt"].Int() == release.attempt &&
+                                                          evaluation["promotion"]["reason"].Str() == "Promoted")
+    release.promoted_under = evaluation["rules"].Str();
   if (status["uid"].Str() != release.meta.uid) return release;
   release.released_into = status["region"].Str();
   release.state = KnownText(status["state"]);

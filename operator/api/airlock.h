@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "operator/api/names.h"
+#include "operator/api/reception.h"
 #include "src/base/clock.h"
 #include "src/base/result.h"
 #include "src/crypto/dsse.h"
@@ -108,9 +110,11 @@ struct Airlock {
   std::vector<Wave> waves;
   std::string services_ca;  // PEM, for gates and recipients; "" for the system's
   std::vector<Recipient> recipients;
-  std::optional<int> keep_releases;  // spec.retention.keep
-  // SHA-256 in hex of all that an approver relies on: the whole spec, but for notify and retention. An approval names
-  // it, so that a change of the rules asks anew.
+  std::optional<int> keep_releases;              // spec.retention.keep
+  std::optional<Reception> reception;            // set if there is a spec.quarantine
+  std::map<std::string, ChannelReport> reports;  // status.reception, by channel
+  // SHA-256 in hex of all that an approver relies on: the whole spec, but for notify, retention and source. An approval
+  // names it, so that a change of the rules asks anew.
   std::string rules_digest;
   std::string invalid;      // as in SovereignRegion; such an airlock lets nothing new in
   std::string status_json;  // status as it stands, compact; "" for none
@@ -151,6 +155,8 @@ struct Release {
   WallTime state_since{};
   std::vector<std::string> started_waves;
   std::optional<Urgency> urgent;
+  // By status.evaluation: the airlock's rules_digest under which this attempt was promoted; "" if it was not.
+  std::string promoted_under;
   std::string status_json;
   bool Usable() const { return invalid.empty(); }
 };

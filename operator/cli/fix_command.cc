@@ -265,12 +265,9 @@ Result<Json> ReadValues(const std::string& file) {
 Result<ImageBook::Settings> SettingsOf(const FixArguments& arguments, const FixWorld& world) {
   ImageBook::Settings settings;
   if (!arguments.offline) settings.ask = world.ask;
-  for (const std::string& mirror : arguments.mirrors) {
-    const auto equals = mirror.find('=');
-    if (equals == mirror.npos || equals == 0 || equals + 1 == mirror.size())
-      return Fail(Error::Invalid("--mirror " + mirror + ": write FROM=TO, like quay.io=registry.example/quay"));
-    settings.mirrors.emplace_back(mirror.substr(0, equals), mirror.substr(equals + 1));
-  }
+  auto mirrors = ParseMirrors(arguments.mirrors);
+  if (!mirrors) return Fail(std::move(mirrors).error());
+  settings.mirrors = *std::move(mirrors);
   return settings;
 }
 

@@ -67,6 +67,17 @@ ImageName ParseImage(std::string_view image) {
 
 std::string ImageName::ToString() const { return WithTag(Path(), tag) + (digest.empty() ? "" : "@" + digest); }
 
+Result<std::vector<std::pair<std::string, std::string>>> ParseMirrors(const std::vector<std::string>& values) {
+  std::vector<std::pair<std::string, std::string>> mirrors;
+  for (const std::string& mirror : values) {
+    const auto equals = mirror.find('=');
+    if (equals == mirror.npos || equals == 0 || equals + 1 == mirror.size())
+      return Fail(Error::Invalid("--mirror " + mirror + ": write FROM=TO, like quay.io=registry.example/quay"));
+    mirrors.emplace_back(mirror.substr(0, equals), mirror.substr(equals + 1));
+  }
+  return mirrors;
+}
+
 Status ImageBook::AddLock(std::string content, const std::string& file) {
   const auto refuse = [&](const std::string& why) { return Fail(Error::Invalid(file + ": " + why)); };
   const manifest::YamlLimits limits{kMaxLock, 200'000, 20};

@@ -43,6 +43,9 @@ struct KnownImage {
 using AskRegistry = std::function<Result<KnownImage>(const std::string& host, const std::string& repository,
                                                      const std::string& reference)>;
 
+// The values of --mirror, FROM=TO. Errors: kInvalid.
+Result<std::vector<std::pair<std::string, std::string>>> ParseMirrors(const std::vector<std::string>& values);
+
 class ImageBook {
  public:
   struct Settings {

@@ -121,6 +121,13 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
       "  kubectl rempart release approve web-2.4.1 --key security-office.pem --from release.yaml --dry-run > "
       "approval.json");
   approve->add_flag("--urgent", arguments.urgent, "Also sign that it is urgent, for the reason in its spec.urgent");
+  approve
+      ->add_option("--accept", arguments.accept,
+                   "A finding above maxSeverity to accept, like CVE-2026-1234; can be repeated")
+      ->allow_extra_args(false)
+      ->delimiter(',');
+  approve->add_option("--reason", arguments.reason, "Why the findings are accepted");
+  approve->add_option("--accept-for", arguments.accept_for, "How long they are accepted; default as --valid");
   auto* restore = add("restore", "Signs for a restored cluster which releases had rolled out, and which stay out");
   restore->footer(
       "  kubectl rempart release restore vendor --history history.json --key security-office.pem\n"
@@ -150,6 +157,8 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   auto* describe = add("describe", "One release: what it waits for, wave by wave");
   describe->add_flag("-w,--watch", arguments.watch,
                      "Show its progress until it ends; exit code 1 unless it rolled out");
+  for (auto* command : {describe, approve})
+    command->add_flag("--all", arguments.all, "List every finding and changed package, not only the first 20");
   for (auto* command : {describe, approve, add("pause", "No further workload gets the release"),
                         add("resume", "It goes on; one that went back or was aborted is taken in again"),
                         add("abort", "Workloads go back to the release before, if there is one")})

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "src/base/json.h"
 #include "src/base/result.h"
 #include "src/crypto/secret.h"
+#include "src/oci/registry.h"
 
 namespace CLI {
 class App;
@@ -33,6 +35,9 @@ struct ReleaseArguments {
   std::string valid = "720h";
   std::string from;  // a file in the place of the cluster
   bool dry_run = false, urgent = false;
+  std::vector<std::string> accept;  // ids of findings
+  std::string reason, accept_for;
+  bool all = false;     // of approve and describe: every finding and change
   std::string history;  // a file
   std::vector<std::string> proven, keep_out;
 };
@@ -62,6 +67,7 @@ struct ReleaseWorld {
   std::function<Status(const std::string& name, const Json& merge_patch)> patch;
   std::function<Status(const Json& manifest)> create;  // a ReleaseApproval
   std::function<Result<crypto::Secret>()> passphrase;
+  std::function<Result<std::unique_ptr<oci::Registry>>(const api::RegistryAddress& address)> open_registry;
   WallTime now{};
   // Of --watch:
   std::function<void(const std::string& text)> show;  // in the place of what was shown before

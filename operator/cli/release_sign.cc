@@ -7,9 +7,11 @@
 #include <utility>
 
 #include "operator/airlock/approval.h"
+#include "operator/airlock/quarantine.h"
 #include "operator/api/conditions.h"
 #include "operator/api/names.h"
 #include "operator/cli/release_actions.h"
+#include "operator/cli/release_evidence.h"
 #include "operator/cli/restore_plan.h"
 #include "operator/cli/signing_key.h"
 #include "src/base/json_members.h"
@@ -196,17 +198,24 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseWor
   for (const api::ReleaseImage& image : release.images) shown += fmt::format("  {}  {}\n", image.name, image.ref());
   shown += fmt::format("Attempt:  {}\n{}", release.attempt, DescribeTerms(airlock, cluster));
   if (const auto& urgent = release.urgent) {
-    const std::string terms =
-        fmt::format("{} (soak at most {}{})", Printable(urgent->reason, kMaxSignedText), FormatDuration(urgent->soak),
+    const std::string urgency =
+        fmt::format("{} ({} at most {}{})", Printable(urgent->reason, kMaxSignedText),
+                    airlock.reception ? "quarantine and soak" : "soak", FormatDuration(urgent->soak),
                     urgent->ignore_windows ? ", also outside maintenance windows" : "");
     // Whoever writes the Release must not get a short soak signed unnoticed.
     if (!arguments.urgent)
-      return Failed(Error::Invalid(fmt::format("{} is urgent: {}. Add --urgent to sign that", name, terms)));
-    shown += "Urgent:   " + terms + "\n";
+      return Failed(Error::Invalid(fmt::format("{} is urgent: {}. Add --urgent to sign that", name, urgency)));
+    shown += "Urgent:   " + urgency + "\n";
   } else if (arguments.urgent) {
     return Failed(Error::Invalid(fmt::format("--urgent: {} is not urgent: set its spec.urgent.reason first", name)));
   }
-  return SignAndApply({airlock::ApprovalStatement(release, airlock, cluster, signing->until),
+  const auto terms = PlanEvidenceTerms(*subject, arguments, world.now);
+  if (!terms) return Failed(terms.error());
+  shown += DescribeChecks(airlock::CurrentEvaluation(release, airlock)) + DescribeEvidence(*subject, arguments, world);
+  const airlock::EvidenceTerms pinned = terms->value_or(airlock::EvidenceTerms());
+  for (const airlock::AcceptedFinding& one : pinned.accepted)
+    shown += fmt::format("Accepts:  {} until {}: {}\n", one.id, FormatTime(one.until), one.reason);
+  return SignAndApply({airlock::ApprovalStatement(release, airlock, cluster, signing->until, *terms),
                        name,
                        {{"release", name}},
                        shown + WarnIfUnverified(release)},

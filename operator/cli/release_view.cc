@@ -9,6 +9,7 @@
 #include "operator/airlock/status_json.h"
 #include "operator/airlock/version.h"
 #include "operator/cli/release_actions.h"
+#include "operator/cli/release_evidence.h"
 #include "src/base/printable.h"
 
 namespace rempart::cli {
@@ -103,7 +104,8 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
     text += "           " + why + "\n";
   for (const Json& condition : List(release, "/status/conditions")) {
     const std::string type = TextAtPointer(condition, "/type");
-    if (type != "Verified" && type != "Approved" && type != "Released") continue;
+    if (type != "Verified" && type != "Approved" && type != "Released" && type != "Evaluated" && type != "Promoted")
+      continue;
     text += fmt::format("{:<10} {}: {}\n", type + ":", TextAtPointer(condition, "/status"),
                         TextAtPointer(condition, "/message"));
     if (type == "Verified")
@@ -120,6 +122,7 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
   text += "Images:\n";
   for (const Json& image : List(release, "/spec/images"))
     text += fmt::format("  {}  {}\n", TextAtPointer(image, "/name"), TextAtPointer(image, "/ref"));
+  if (!live) text += DescribeChecks(ValueAt(release, {"status", "evaluation"}));
   if (!List(release, "/status/waves").empty()) text += "Waves:\n";
   constexpr std::size_t kOnScreen = 5;
   for (const Json& wave : List(release, "/status/waves"))
@@ -132,6 +135,13 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
     text += "\n";
   }
   return text;
+}
+
+std::string EvidenceText(const Json& release, const ReleaseArguments& arguments, const ReleaseWorld& world) {
+  if (ValueAt(release, {"status", "evaluation"}).is_null()) return {};
+  const auto subject = world.subject(arguments.name);
+  if (subject) return DescribeEvidence(*subject, arguments, world);
+  return "warning: findings and changes cannot be shown: " + subject.error().message + "\n";
 }
 
 }  // namespace
@@ -169,7 +179,8 @@ CommandResult DescribeRelease(const ReleaseArguments& arguments, const ReleaseWo
     // A watch of hours outlasts a restart of the API server.
     if (!found && (shown.empty() || found.error().kind != ErrorKind::kTransient))
       return Unusable(found.error().message);
-    if (!arguments.watch) return {ReleaseText(*found, std::nullopt, false), "", 0};
+    if (!arguments.watch)
+      return {ReleaseText(*found, std::nullopt, false) + EvidenceText(*found, arguments, world), "", 0};
     const std::string text =
         found ? ReleaseText(*found, now, world.page.color) : "error: " + found.error().message + "; trying again\n";
     if (std::exchange(shown, text) != text) world.show(text);

@@ -17,6 +17,7 @@
 #include "operator/cli/explain_rule.h"
 #include "operator/cli/fix_command.h"
 #include "operator/cli/help.h"
+#include "operator/cli/images/images_command.h"
 #include "operator/cli/keys/export_command.h"
 #include "operator/cli/keys/key_command.h"
 #include "operator/cli/ledger_command.h"
@@ -27,7 +28,9 @@
 #include "operator/cli/rules.h"
 #include "operator/cli/status_command.h"
 #include "operator/main/cluster_access.h"
+#include "operator/main/progress_line.h"
 #include "operator/main/registry_access.h"
+#include "operator/main/registry_stores.h"
 #include "operator/main/report_facts.h"
 #include "operator/main/terminal.h"
 #include "src/base/read_file.h"
@@ -129,6 +132,23 @@ int RunCompletion(const CLI::App& app, const std::vector<std::string>& words) {
   return Print({Complete(app, words, names), "", 0});
 }
 
+int RunImagesCommand(const ImagesArguments& arguments, const std::string& kubeconfig, const std::string& context) {
+  SystemClock clock;
+  ImagesDeps deps{.describe = DescribeImage, .write = ReplaceFile};
+  deps.read_stdin = [] { return ReadDescriptor(STDIN_FILENO, "standard input", kMaxStdin); };
+  deps.regions = [&]() -> Result<std::vector<api::SovereignRegion>> {
+    Cluster cluster;
+    if (auto connected = cluster.Connect(kubeconfig, context); !connected) return Fail(std::move(connected.error()));
+    return ListRegions(cluster.api());
+  };
+  deps.open_registry = [&](const api::RegistryAddress& address) {
+    return OpenStore(address, {"kubectl-rempart"}, clock);
+  };
+  ProgressLine progress(STDERR_FILENO, clock);
+  deps.progress = [&](const std::string& line, bool final) { progress.Show(line, final); };
+  return Print(RunImages(arguments, deps));
+}
+
 // As `status` and `check`: what cannot be told is 2.
 int Complain(const Error& error) {
   std::fprintf(stderr, "error: %s\n", error.message.c_str());
@@ -144,6 +164,7 @@ int main(int argc, char** argv) {
   PoliciesArguments policies_arguments;
   CheckArguments check_arguments;
   FixArguments fix_arguments;
+  ImagesArguments images_arguments;
   KeygenArguments keygen_arguments;
   AttestArguments attest_arguments;
   StatusArguments status_arguments;
@@ -182,6 +203,7 @@ int main(int argc, char** argv) {
   const auto* status = AddStatusCommand(app, status_arguments);
   const auto* check = AddCheckCommand(app, check_arguments);
   const auto* fix = AddFixCommand(app, fix_arguments);
+  const auto* images = AddImagesCommand(app, images_arguments);
   const auto* keygen = AddKeygenCommand(app, keygen_arguments);
   const auto* attest = AddAttestCommand(app, attest_arguments);
   const auto* key = AddKeyCommand(app, key_arguments);
@@ -199,6 +221,7 @@ int main(int argc, char** argv) {
   }
 
   if (keygen->parsed()) return RunKeygen(keygen_arguments);
+  if (images->parsed()) return RunImagesCommand(images_arguments, kubeconfig, context);
   if (ledger->parsed() && !ledger_export->parsed()) return Print(VerifyLedger(ledger_arguments, ReadStdin));
   if (completion->parsed()) return Print({CompletionScript(shell), "", 0});
   Cluster cluster;
@@ -267,6 +290,10 @@ int main(int argc, char** argv) {
     world.passphrase = [] { return AskSecret("Passphrase of the key: "); };
     world.list = [&] { return ListAsJson(cluster.api(), api::kReleases); };
     world.airlocks = [&] { return ListAsJson(cluster.api(), api::kAirlocks); };
+    SystemClock registry_clock;
+    world.open_registry = [&](const api::RegistryAddress& address) -> Result<std::unique_ptr<oci::Registry>> {
+      return OpenStore(address, {"kubectl-rempart", "", std::chrono::seconds(10), 0}, registry_clock);
+    };
     world.objects = [&] { return ListReleaseObjects(cluster.api()); };
     world.page = PageOf(STDOUT_FILENO, 0);
     world.show = [](const std::string& text) {

@@ -62,6 +62,15 @@ void AddUser(oci::Registry& registry, const std::string& repository, const std::
 
 }  // namespace
 
+Result<cli::KnownImage> DescribeImage(oci::Registry& registry, const std::string& repository,
+                                      const std::string& reference) {
+  const auto manifest = registry.GetManifest(repository, reference, {});
+  if (!manifest) return Fail(Error(manifest.error()));
+  cli::KnownImage known{manifest->digest};
+  AddUser(registry, repository, manifest->bytes, known);
+  return known;
+}
+
 cli::AskRegistry RegistriesOfUser(Clock& clock) {
   const auto open = std::make_shared<std::map<std::string, std::unique_ptr<oci::Registry>>>();
   return [&clock, open](const std::string& host, const std::string& repository,
@@ -77,11 +86,7 @@ cli::AskRegistry RegistriesOfUser(Clock& clock) {
       if (!made) return Fail(std::move(made.error()));
       registry = *std::move(made);
     }
-    const auto manifest = registry->GetManifest(repository, reference, {});
-    if (!manifest) return Fail(Error(manifest.error()));
-    cli::KnownImage known{manifest->digest};
-    AddUser(*registry, repository, manifest->bytes, known);
-    return known;
+    return DescribeImage(*registry, repository, reference);
   };
 }
 

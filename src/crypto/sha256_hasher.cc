@@ -22,14 +22,20 @@ Sha256Hasher::Sha256Hasher() : context_(EVP_MD_CTX_new()) {
 Sha256Hasher::~Sha256Hasher() { EVP_MD_CTX_free(context_); }
 
 std::array<char, 64> Sha256Hasher::Hex(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::array<unsigned char, 32> digest;
   // Without an algorithm it begins anew with the one that it has, which is looked up once.
-  if (EVP_DigestInit_ex2(context_, nullptr, nullptr) != 1 ||
-      EVP_DigestUpdate(context_, bytes.data(), bytes.size()) != 1 ||
-      EVP_DigestFinal_ex(context_, digest.data(), nullptr) != 1) {
-    ThrowMissing();
-  }
+  if (EVP_DigestInit_ex2(context_, nullptr, nullptr) != 1) ThrowMissing();
+  Add(bytes);
+  return Finish();
+}
+
+void Sha256Hasher::Add(std::string_view bytes) {
+  if (EVP_DigestUpdate(context_, bytes.data(), bytes.size()) != 1) ThrowMissing();
+}
+
+std::array<char, 64> Sha256Hasher::Finish() {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::array<unsigned char, 32> digest{};
+  if (EVP_DigestFinal_ex(context_, digest.data(), nullptr) != 1) ThrowMissing();
   std::array<char, 64> hex;
   for (std::size_t i = 0; i < digest.size(); ++i) {
     hex[2 * i] = kDigits[digest[i] >> 4];

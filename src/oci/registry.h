@@ -1,5 +1,5 @@
-// Reads images' manifests, and what was attached to them, from a registry (OCI distribution specification 1.1). It only
-// reads, and every answer is compared with the digest that was asked for.
+// Reads images' manifests, and what was attached to them, from a registry (OCI distribution specification 1.1). Every
+// answer is compared with the digest that was asked for. store.h adds streaming and writing.
 #pragma once
 
 #include <cstddef>
@@ -14,11 +14,12 @@
 #include "src/base/result.h"
 #include "src/http/client.h"
 #include "src/oci/logins.h"
+#include "src/oci/transport.h"
 
 namespace rempart::oci {
 
-using MakeClient =
-    std::function<Result<std::unique_ptr<http::Client>>(const std::string& origin, http::TlsOptions tls)>;
+inline constexpr std::size_t kMaxManifest = 4 * 1024 * 1024;
+inline constexpr std::size_t kMaxReferrers = 200;  // of one image; more are an error: what is left out might be the one
 
 struct RegistryOptions {
   std::string host;    // "registry.example:5000"; plain HTTP for loopback addresses alone
@@ -28,6 +29,9 @@ struct RegistryOptions {
   std::function<Result<std::vector<Login>>(const std::string& repository)> logins;
   std::string user_agent;
   std::chrono::milliseconds timeout{20'000};  // of each exchange
+  std::string prefix{};                       // of every repository, such as a project: "quarantine"
+  int retries = 0;                            // of a request after a 429, a 5xx or a broken connection
+  std::size_t max_referrers = kMaxReferrers;
 };
 
 struct Manifest {
@@ -35,9 +39,6 @@ struct Manifest {
   std::string media_type;  // as the registry says
   std::string bytes;
 };
-
-inline constexpr std::size_t kMaxManifest = 4 * 1024 * 1024;
-inline constexpr std::size_t kMaxReferrers = 200;  // of one image; more are an error: what is left out might be the one
 
 // Thread-safe; calls block. Errors: kNotFound (404, and nothing else), kTransient (the registry, or the way to it, is
 // in trouble: the answer is not known), kDenied (401, 403), kInvalid (what came is not what was asked for). Only

@@ -325,6 +325,54 @@ podLabels:
   good: [{team: platform}]
   bad: [{team: 1}, {team: "two words"}, {app.kubernetes.io/name: other}, team]
 
+airlock.enabled:
+  good: [true]
+  bad: ["yes"]
+airlock.receiver.enabled:
+  with: {airlock: {enabled: true}}
+  good: [false]
+  bad: ["no"]
+airlock.receiver.registryLoginSecretName:
+  with: {airlock: {enabled: true}}
+  good: [receiver-logins]
+  bad: [Logins]
+airlock.receiver.env:
+  with: {airlock: {enabled: true}}
+  good: [[{name: HTTPS_PROXY, value: "http://proxy.example:3128"}]]
+  bad: [[{value: a}], {a: b}]
+airlock.receiver.egress:
+  with: {airlock: {enabled: true}, networkPolicy: {apiServer: {cidrs: [10.0.0.1/32]}}}
+  good: [[{to: [{ipBlock: {cidr: 192.0.2.7/32}}]}]]
+  bad: [[all]]
+airlock.receiver.nodeSelector:
+  with: {airlock: {enabled: true}}
+  good: [{zone: dmz}]
+  bad: [{zone: 1}]
+airlock.receiver.resources:
+  with: {airlock: {enabled: true}}
+  good: [{limits: {memory: 2Gi}}]
+  bad: [much]
+airlock.evaluator.registryLoginSecretName:
+  with: {airlock: {enabled: true}}
+  good: [evaluator-logins]
+  bad: [Logins]
+airlock.evaluator.env:
+  with: {airlock: {enabled: true}}
+  good: [[{name: HTTPS_PROXY, value: "http://proxy.example:3128"}]]
+  bad: [[{value: a}], {a: b}]
+airlock.evaluator.egress:
+  with: {airlock: {enabled: true}, networkPolicy: {apiServer: {cidrs: [10.0.0.1/32]}}}
+  good: [[{to: [{ipBlock: {cidr: 192.0.2.7/32}}]}]]
+  bad: [[all]]
+airlock.evaluator.nodeSelector:
+  with: {airlock: {enabled: true}}
+  good: [{zone: dmz}]
+  bad: [{zone: 1}]
+airlock.evaluator.resources:
+  with: {airlock: {enabled: true}}
+  good: [{limits: {memory: 2Gi}}]
+  bad: [much]
+
 nameOverride:
   good: [other]
   bad: [Other, under_score, -a, 1]

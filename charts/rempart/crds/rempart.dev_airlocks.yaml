@@ -112,6 +112,117 @@ spec:
                 description: The authorities, in PEM, that the certificates of gates and of those who are notified are verified with; those of the system without it.
                 maxLength: 65536
                 type: string
+              evidence:
+                description: What each image needs besides its signature.
+                properties:
+                  platforms:
+                    description: The platforms that need evidence, such as linux/amd64. All of an image's platforms if unset.
+                    items:
+                      maxLength: 64
+                      pattern: ^[a-z0-9]+/[a-z0-9]+(/[a-z0-9.]+)?$
+                      type: string
+                    maxItems: 32
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: set
+                  provenance:
+                    description: SLSA provenance v0.2 or v1, attested by a key of signatures.
+                    properties:
+                      builders:
+                        description: The builder ids that are accepted, compared whole.
+                        items:
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                        maxItems: 32
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-type: set
+                    required:
+                    - builders
+                    type: object
+                  sbom:
+                    description: An SBOM in SPDX or CycloneDX JSON, attested by a key of signatures or of vulnerabilities.signers.
+                    properties:
+                      required:
+                        description: Whether a release without one fails.
+                        type: boolean
+                    required:
+                    - required
+                    type: object
+                  vulnerabilities:
+                    description: An attested report of Trivy or Grype for each platform.
+                    properties:
+                      allowUnknownSeverity:
+                        description: Whether findings without a severity pass. They do not if unset.
+                        type: boolean
+                      maxAge:
+                        description: How old a report may be when the release is approved. 168h if unset.
+                        maxLength: 40
+                        pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
+                        type: string
+                      maxSeverity:
+                        description: The highest severity that passes.
+                        enum:
+                        - None
+                        - Low
+                        - Medium
+                        - High
+                        - Critical
+                        type: string
+                      signers:
+                        description: Whose reports count.
+                        items:
+                          properties:
+                            name:
+                              description: What the key is called here.
+                              maxLength: 63
+                              pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                              type: string
+                            publicKey:
+                              description: An ECDSA or RSA key in PEM, as cosign's cosign.pub is.
+                              maxLength: 4096
+                              minLength: 1
+                              type: string
+                          required:
+                          - name
+                          - publicKey
+                          type: object
+                        maxItems: 16
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-map-keys:
+                        - name
+                        x-kubernetes-list-type: map
+                      vexSigners:
+                        description: Whose OpenVEX statements can dismiss a finding.
+                        items:
+                          properties:
+                            name:
+                              description: What the key is called here.
+                              maxLength: 63
+                              pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                              type: string
+                            publicKey:
+                              description: An ECDSA or RSA key in PEM, as cosign's cosign.pub is.
+                              maxLength: 4096
+                              minLength: 1
+                              type: string
+                          required:
+                          - name
+                          - publicKey
+                          type: object
+                        maxItems: 16
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-map-keys:
+                        - name
+                        x-kubernetes-list-type: map
+                    required:
+                    - maxSeverity
+                    - signers
+                    type: object
+                type: object
               notify:
                 description: Who is told of a release, by a small JSON document whose text chat tools show.
                 items:
@@ -165,6 +276,38 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              quarantine:
+                description: Where releases wait until they are approved. With it, a release is evaluated there, and rolls out only after it was promoted to the region's registry.
+                properties:
+                  minimum:
+                    description: How long after its creation a Release is promoted at the earliest. An urgent one waits at most its own soak.
+                    maxLength: 40
+                    pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
+                    type: string
+                  registry:
+                    description: A registry, or a project of one, that nodes cannot pull from.
+                    properties:
+                      ca:
+                        description: The CA certificates that its certificate is verified with, in PEM; the system's if unset.
+                        maxLength: 65536
+                        type: string
+                      host:
+                        description: Its host, with a port where it is not 443.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?$
+                        type: string
+                      prefix:
+                        description: A path before every repository's name, such as a Harbor project.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                        type: string
+                    required:
+                    - host
+                    type: object
+                required:
+                - registry
+                type: object
               region:
                 description: The SovereignRegion whose workloads are updated.
                 maxLength: 63
@@ -175,7 +318,7 @@ spec:
                 - message: cannot be changed; make another Airlock
                   rule: self == oldSelf
               registry:
-                description: The region's own registry, which has the images already.
+                description: The region's own registry, which nodes pull from.
                 properties:
                   ca:
                     description: The authorities that its certificate is verified with, in PEM; those of the system without it.
@@ -242,6 +385,89 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              source:
+                description: What the receiver copies into the quarantine. A change of it voids no approval.
+                properties:
+                  channels:
+                    description: A release is the same version tag on each image of a channel.
+                    items:
+                      properties:
+                        images:
+                          description: The images of each release.
+                          items:
+                            properties:
+                              name:
+                                description: The image's name in the Release.
+                                maxLength: 63
+                                minLength: 1
+                                pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                                type: string
+                              repository:
+                                description: Its repository, without the registry's host, such as acme/web.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                                type: string
+                            required:
+                            - name
+                            - repository
+                            type: object
+                          maxItems: 50
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - name
+                          x-kubernetes-list-type: map
+                        name:
+                          description: The channel of its Releases.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                          type: string
+                        versions:
+                          description: Which versions are received, such as ">=2.0.0 <3", "^2.4" or "2.x || 3.x". All if unset. Pre-releases match only a range that names a pre-release.
+                          maxLength: 200
+                          pattern: ^ *(((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)?([ ,]+| *\|\| *))*((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)? *$
+                          type: string
+                      required:
+                      - name
+                      - images
+                      type: object
+                    maxItems: 100
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  every:
+                    description: How often the registry is polled. 10m if unset.
+                    maxLength: 40
+                    pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
+                    type: string
+                  registry:
+                    description: The supplier's registry. Leave it out where releases arrive in archives only.
+                    properties:
+                      ca:
+                        description: The CA certificates that its certificate is verified with, in PEM; the system's if unset.
+                        maxLength: 65536
+                        type: string
+                      host:
+                        description: Its host, with a port where it is not 443.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?$
+                        type: string
+                      prefix:
+                        description: A path before every repository's name, such as a Harbor project.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                        type: string
+                    required:
+                    - host
+                    type: object
+                required:
+                - channels
+                type: object
               waves:
                 description: The order in which workloads are updated. A workload belongs to the first wave whose selectors match it; one that none matches is not updated.
                 items:
@@ -543,6 +769,15 @@ spec:
             - approvals
             - waves
             type: object
+            x-kubernetes-validations:
+            - fieldPath: .quarantine
+              message: is needed for source and evidence; name a registry that nodes cannot pull from
+              reason: FieldValueRequired
+              rule: has(self.quarantine) || !(has(self.source) || has(self.evidence))
+            - fieldPath: .quarantine.registry.prefix
+              message: is needed where the quarantine is in the region's own registry; name a project that nodes cannot pull from
+              reason: FieldValueRequired
+              rule: '!has(self.quarantine) || has(self.quarantine.registry.prefix) || self.quarantine.registry.host != self.registry.host'
           status:
             description: What the operator found, and nobody else writes; conditions of other types are left to those who do.
             properties:
@@ -673,6 +908,41 @@ spec:
                 description: The metadata.generation that this status was worked out from.
                 format: int64
                 type: integer
+              reception:
+                additionalProperties:
+                  properties:
+                    checked:
+                      description: When the supplier's registry was last polled.
+                      format: date-time
+                      type: string
+                    problems:
+                      description: What could not be received.
+                      items:
+                        properties:
+                          message:
+                            description: Why, for people.
+                            maxLength: 1024
+                            type: string
+                          reason:
+                            description: Why, as one CamelCase word.
+                            maxLength: 63
+                            pattern: ^[A-Z][A-Za-z]*$
+                            type: string
+                          version:
+                            description: The version that it is about, if it is about one.
+                            maxLength: 128
+                            type: string
+                        required:
+                        - reason
+                        - message
+                        type: object
+                      maxItems: 20
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  type: object
+                description: What the receiver reports, by channel. The condition Receiving sums it up.
+                maxProperties: 200
+                type: object
             type: object
         required:
         - spec

@@ -27,6 +27,10 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Verified")].status
       name: Verified
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Evaluated")].status
+      name: Evaluated
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=="Approved")].status
       name: Approved
       type: string
@@ -231,6 +235,132 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              evaluation:
+                description: What the evaluator found in the quarantine. The conditions Evaluated and Promoted sum it up.
+                properties:
+                  accepted:
+                    description: The findings that approvers accepted, while that has not expired.
+                    items:
+                      properties:
+                        by:
+                          description: The approver.
+                          maxLength: 63
+                          type: string
+                        id:
+                          description: The vulnerability.
+                          maxLength: 128
+                          type: string
+                        reason:
+                          description: Why, in the approver's words.
+                          maxLength: 200
+                          type: string
+                        until:
+                          description: When it expires.
+                          format: date-time
+                          type: string
+                      type: object
+                    maxItems: 200
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  attempt:
+                    description: The attempt that it is about.
+                    format: int32
+                    type: integer
+                  blocking:
+                    description: The first 200 ids of the vulnerabilities above maxSeverity.
+                    items:
+                      maxLength: 128
+                      type: string
+                    maxItems: 200
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  checks:
+                    description: One for each image and each kind of evidence that the Airlock asks for.
+                    items:
+                      properties:
+                        evidence:
+                          description: The digests of the blobs that the check used. An approval pins them.
+                          items:
+                            maxLength: 71
+                            type: string
+                          maxItems: 256
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        image:
+                          description: The image's name in spec.images.
+                          maxLength: 63
+                          type: string
+                        message:
+                          description: Why, for people.
+                          maxLength: 1024
+                          type: string
+                        name:
+                          description: What is checked.
+                          enum:
+                          - source
+                          - signature
+                          - sbom
+                          - provenance
+                          - vulnerabilities
+                          type: string
+                        reason:
+                          description: Why, as one CamelCase word.
+                          maxLength: 63
+                          type: string
+                        result:
+                          description: Error means that the answer is not known.
+                          enum:
+                          - Passed
+                          - Failed
+                          - Error
+                          type: string
+                      required:
+                      - name
+                      - result
+                      - reason
+                      type: object
+                    maxItems: 201
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  findings:
+                    additionalProperties:
+                      format: int32
+                      type: integer
+                    description: How many vulnerabilities of each severity the newest reports have, without those that VEX dismisses.
+                    maxProperties: 5
+                    type: object
+                  message:
+                    description: The result, for people.
+                    maxLength: 1024
+                    type: string
+                  promotion:
+                    description: Whether the images were copied to the region's registry.
+                    properties:
+                      message:
+                        description: The same, for people.
+                        maxLength: 1024
+                        type: string
+                      reason:
+                        description: Promoted, or what it waits for, as one CamelCase word.
+                        maxLength: 63
+                        type: string
+                    type: object
+                  result:
+                    description: The worst of its checks, by the newest evidence.
+                    enum:
+                    - Passed
+                    - Failed
+                    - Error
+                    type: string
+                  rules:
+                    description: The digest of the Airlock's rules that were applied.
+                    maxLength: 64
+                    type: string
+                  uid:
+                    description: The metadata.uid of the Release that it is about.
+                    maxLength: 64
+                    type: string
+                type: object
               keys:
                 description: The keys that verified its images.
                 items:

@@ -6,6 +6,10 @@
 {{- $service := printf "%s-keys-metrics" ($fullname | trunc 50 | trimSuffix "-") }}
 {{- $parts = append $parts (list $service (include "rempart.keys" .) "rempart.keysLabels" "rempart.keysSelector") }}
 {{- end }}
+{{- range $role := include "rempart.airlockRoles" . | splitList " " | compact }}
+{{- $name := printf "%s-%s" ($fullname | trunc 45 | trimSuffix "-") $role }}
+{{- $parts = append $parts (list (printf "%s-metrics" $name) $name (printf "rempart.%sLabels" $role) (printf "rempart.%sSelector" $role)) }}
+{{- end }}
 {{- range $part := $parts }}
 {{- $service := index $part 0 }}
 {{- $monitor := index $part 1 }}

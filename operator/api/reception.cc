@@ -1,0 +1,140 @@
+#include "operator/api/reception.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace rempart::api {
+namespace {
+
+using ReceptionNeed = SpecReader::Need;
+
+constexpr std::size_t kMaxSourceChannels = 100, kMaxSourceImages = 50, kMaxEvidenceSigners = 16, kMaxEvidenceList = 32;
+
+bool FitsPattern(std::string_view text, std::size_t max_size, const re2::RE2& pattern) {
+  return text.size() <= max_size && re2::RE2::FullMatch({text.data(), text.size()}, pattern);
+}
+bool IsRepositoryName(std::string_view text) {
+  static const re2::RE2 pattern("[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*");
+  return FitsPattern(text, 253, pattern);
+}
+bool IsVersionRange(std::string_view text) {
+  static const std::string term =
+      R"(((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)?)";
+  static const re2::RE2 pattern(" *(" + term + R"(([ ,]+| *\|\| *))*)" + term + " *");
+  return FitsPattern(text, 200, pattern);
+}
+bool IsPlatform(std::string_view text) {
+  static const re2::RE2 pattern("[a-z0-9]+/[a-z0-9]+(/[a-z0-9.]+)?");
+  return FitsPattern(text, 64, pattern);
+}
+bool IsShortText(std::string_view text) { return !text.empty() && text.size() <= 4096; }
+
+constexpr TextRule kRepositoryNameRule{IsRepositoryName, "a repository like acme/web"};
+
+RegistryAddress ReadRegistryAddress(const Field& at, SpecReader& reader) {
+  return {reader.Text(at["host"], kRegistryHostRule, ReceptionNeed::kRequired),
+          reader.Text(at["prefix"], kRepositoryNameRule, ReceptionNeed::kOptional),
+          reader.Text(at["ca"], kCaCertificatesRule, ReceptionNeed::kOptional)};
+}
+
+void ReadSource(const Field& source, SpecReader& reader, Reception& reception) {
+  if (!reader.Object(source, ReceptionNeed::kOptional)) return;
+  if (reader.Object(source["registry"], ReceptionNeed::kOptional))
+    reception.source = ReadRegistryAddress(source["registry"], reader);
+  reception.every = reader.Time(source["every"], reception.every);
+  if (reception.every < std::chrono::seconds(1)) reader.Refuse(source["every"], "is too often: make it 1s or longer");
+  reader.List(source["channels"], 1, kMaxSourceChannels, "an object with name and images", [&](const Field& at) {
+    if (!reader.Object(at, ReceptionNeed::kRequired)) return;
+    SourceChannel& channel = reception.channels.emplace_back();
+    channel.name = reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired);
+    channel.versions = reader.Text(at["versions"], {IsVersionRange, "a range like \">=2.0.0 <3\", ^2.4 or 2.x"},
+                                   ReceptionNeed::kOptional);
+    reader.List(at["images"], 1, kMaxSourceImages, "an object with name and repository", [&](const Field& image) {
+      if (!reader.Object(image, ReceptionNeed::kRequired)) return;
+      channel.images.push_back({reader.Text(image["name"], kLabelValueRule, ReceptionNeed::kRequired),
+                                reader.Text(image["repository"], kRepositoryNameRule, ReceptionNeed::kRequired)});
+    });
+  });
+}
+
+std::vector<EvidenceSigner> ReadEvidenceSigners(const Field& list, std::size_t least, SpecReader& reader) {
+  std::vector<EvidenceSigner> signers;
+  reader.List(list, least, kMaxEvidenceSigners, "an object with name and publicKey", [&](const Field& at) {
+    if (!reader.Object(at, ReceptionNeed::kRequired)) return;
+    std::string name = reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired);
+    auto key = crypto::VendorKey::FromPem(
+        reader.Text(at["publicKey"], {IsShortText, "a public key in PEM"}, ReceptionNeed::kRequired));
+    if (key)
+      signers.push_back({std::move(name), *std::move(key)});
+    else
+      reader.Refuse(at["publicKey"], key.error().message);
+  });
+  return signers;
+}
+
+EvidencePolicy ReadEvidencePolicy(const Field& evidence, SpecReader& reader) {
+  EvidencePolicy policy;
+  if (!reader.Object(evidence, ReceptionNeed::kOptional)) return policy;
+  policy.platforms =
+      reader.Texts(evidence["platforms"], 0, kMaxEvidenceList, {IsPlatform, "a platform like linux/amd64"});
+  if (reader.Object(evidence["sbom"], ReceptionNeed::kOptional))
+    policy.needs_sbom = reader.Bool(evidence["sbom"]["required"], true);
+  if (reader.Object(evidence["provenance"], ReceptionNeed::kOptional))
+    policy.builders =
+        reader.Texts(evidence["provenance"]["builders"], 1, kMaxEvidenceList, {IsShortText, "a builder's id"});
+  const Field at = evidence["vulnerabilities"];
+  if (!reader.Object(at, ReceptionNeed::kOptional)) return policy;
+  VulnerabilityPolicy& scans = policy.vulnerabilities.emplace();
+  scans.max_severity = reader.OneOf<Severity>(at["maxSeverity"],
+                                              {{"None", Severity::kNone},
+                                               {"Low", Severity::kLow},
+                                               {"Medium", Severity::kMedium},
+                                               {"High", Severity::kHigh},
+                                               {"Critical", Severity::kCritical}},
+                                              Severity::kNone);
+  scans.allow_unknown = reader.Bool(at["allowUnknownSeverity"], false);
+  scans.max_age = reader.Time(at["maxAge"], scans.max_age);
+  scans.signers = ReadEvidenceSigners(at["signers"], 1, reader);
+  scans.vex_signers = ReadEvidenceSigners(at["vexSigners"], 0, reader);
+  return policy;
+}
+
+}  // namespace
+
+std::string_view ToString(Severity severity) {
+  constexpr std::array<std::string_view, 6> kNames{"None", "Low", "Medium", "High", "Critical", "Unknown"};
+  return kNames.at(static_cast<std::size_t>(severity));
+}
+
+std::optional<Reception> ReadReception(const Field& spec, const std::string& own_registry, SpecReader& reader) {
+  const Field quarantine = spec["quarantine"];
+  const bool needed = spec["source"].value.exists() || spec["evidence"].value.exists();
+  if (!reader.Object(quarantine, needed ? ReceptionNeed::kRequired : ReceptionNeed::kOptional)) return std::nullopt;
+  Reception reception;
+  if (reader.Object(quarantine["registry"], ReceptionNeed::kRequired))
+    reception.quarantine = ReadRegistryAddress(quarantine["registry"], reader);
+  if (reception.quarantine.host == own_registry && reception.quarantine.prefix.empty())
+    reader.Refuse(quarantine["registry"]["prefix"], "is missing: name a project that nodes cannot pull from");
+  reception.minimum = reader.Time(quarantine["minimum"], reception.minimum);
+  ReadSource(spec["source"], reader, reception);
+  reception.evidence = ReadEvidencePolicy(spec["evidence"], reader);
+  return reception;
+}
+
+std::map<std::string, ChannelReport> ReadChannelReports(kube::View reception) {
+  std::map<std::string, ChannelReport> reports;
+  reception.ForEachMember([&](std::string_view channel, kube::View one) {
+    ChannelReport& report = reports[std::string(channel)];
+    report.checked = ParseTime(one["checked"].Str()).value_or(WallTime{});
+    one["problems"].ForEachElement([&](kube::View problem) {
+      report.problems.push_back({std::string(problem["version"].Str()), std::string(problem["reason"].Str("Unknown")),
+                                 std::string(problem["message"].Str())});
+    });
+  });
+  return reports;
+}
+
+}  // namespace rempart::api

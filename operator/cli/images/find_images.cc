@@ -1,0 +1,50 @@
+#include "operator/cli/images/find_images.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+#include "src/manifest/manifests.h"
+
+namespace rempart::cli {
+namespace {
+
+// NOLINTNEXTLINE(misc-no-recursion): the manifest reader bounds the depth
+void CollectImages(const Json& value, const std::string& user, ImageUsers& images) {
+  const auto add = [&](const Json& image) {
+    const std::string name = Printable(TextOrEmpty(image), 512);
+    if (!name.empty() && std::ranges::count(images[name], user) == 0) images[name].push_back(user);
+  };
+  for (const char* list : {"containers", "initContainers", "ephemeralContainers"})
+    for (const Json& container : ValueAt(value, {list})) add(ValueAt(container, {"image"}));
+  for (const Json& volume : ValueAt(value, {"volumes"})) add(ValueAt(volume, {"image", "reference"}));
+  if (!value.is_structured()) return;
+  for (const Json& inner : value) CollectImages(inner, user, images);
+}
+
+}  // namespace
+
+Result<ImageUsers> FindImages(std::vector<manifest::ManifestFile> files) {
+  ImageUsers images;
+  for (manifest::ManifestFile& file : files) {
+    if (!file.content) return Fail(file.content.error());
+    manifest::NormalizeText(*file.content);
+    for (const manifest::DocumentText& document : manifest::SplitDocuments(*file.content)) {
+      const manifest::Manifests read = manifest::ReadDocument(document);
+      if (!read.problems.empty())
+        return Fail(Error::Invalid(
+            fmt::format("{}:{}: {}", file.name, read.problems.front().line, read.problems.front().message)));
+      for (const manifest::Manifest& one : read.objects) {
+        const std::string user =
+            MemberText(one.object, "kind") + "/" + TextOrEmpty(ValueAt(one.object, {"metadata", "name"}));
+        CollectImages(one.object, Printable(user, 320), images);
+      }
+    }
+  }
+  return images;
+}
+
+}  // namespace rempart::cli

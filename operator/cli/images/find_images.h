@@ -1,0 +1,19 @@
+// The images that manifests name. Pure; any thread.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "src/base/result.h"
+#include "src/manifest/manifest_files.h"
+
+namespace rempart::cli {
+
+// By image, as it is written: the objects that name it, like "Deployment/web".
+using ImageUsers = std::map<std::string, std::vector<std::string>>;
+
+// Of containers and image volumes, wherever a pod spec is, also in custom resources. Errors: a file cannot be read.
+Result<ImageUsers> FindImages(std::vector<manifest::ManifestFile> files);
+
+}  // namespace rempart::cli

@@ -1,0 +1,231 @@
+#include "operator/cli/images/images_command.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <mutex>
+#include <nlohmann/json.hpp>
+#include <thread>
+#include <utility>
+
+#include "operator/cli/images/find_images.h"
+#include "operator/cli/region_file.h"
+#include "src/base/printable.h"
+#include "src/base/read_file.h"
+#include "src/oci/copy.h"
+
+namespace rempart::cli {
+namespace {
+
+constexpr std::size_t kMaxImagesInput = 4 * 1024 * 1024;  // a region's file, or CA certificates
+
+double Megabytes(std::uint64_t bytes) { return static_cast<double>(bytes) / 1e6; }
+
+CommandResult ListImages(const ImageUsers& images, const ImagesArguments& arguments) {
+  std::string text;
+  Json list = Json::array();
+  for (const auto& [image, users] : images) {
+    text += image + "\n";
+    list.push_back({{"image", image}, {"usedBy", users}});
+  }
+  return {arguments.format == "json" ? list.dump(2) + "\n" : text,
+          images.empty() ? "the manifests name no image\n" : "", 0};
+}
+
+// Where the images go is decided as `fix` decides it.
+Result<api::RegionRules::Images> ReadImageRules(const ImagesArguments& arguments, const ImagesDeps& deps) {
+  api::RegionRules::Images rules;
+  if (!arguments.to.empty()) {
+    rules.registries = {arguments.to.substr(0, arguments.to.find_last_not_of('/') + 1)};
+    return rules;
+  }
+  Result<std::vector<api::SovereignRegion>> regions;
+  if (arguments.region_file.empty()) {
+    regions = deps.regions();
+  } else {
+    auto content = ReadFile(arguments.region_file, kMaxImagesInput);
+    auto file = content ? ReadRegion(*std::move(content), arguments.region_file) : Fail(content.error());
+    if (!file) return Fail(std::move(file).error());
+    regions->push_back(std::move(file->region));
+  }
+  if (!regions) return Fail(Error::Invalid(regions.error().message + "; without a cluster, give --to or --region"));
+  if (regions->size() == 1) rules = regions->front().rules.images.value_or(rules);
+  if (rules.registries.empty())
+    return Fail(Error::Invalid("there is not exactly one region with spec.images.registries: give --to or --region"));
+  return rules;
+}
+
+struct ImageJob {
+  std::string image;  // as the manifests write it
+  ImageName from, to;
+  Result<KnownImage> copied = Fail(Error::Internal("it was not copied"));
+};
+
+// Copies several images at a time. Run once.
+class ImageCopier {
+ public:
+  ImageCopier(const ImagesDeps& deps, std::vector<ImageJob>& jobs) : deps_(deps), jobs_(jobs) {}
+
+  void Run(const std::string& ca, int parallel) {
+    for (const ImageJob& job : jobs_)
+      stores_.try_emplace(job.to.registry, deps_.open_registry({job.to.registry, "", ca}));
+    for (const ImageJob& job : jobs_)
+      if (!stores_.contains(job.from.registry))
+        stores_.emplace(job.from.registry, deps_.open_registry({job.from.registry, "", ""}));
+    std::vector<std::jthread> helpers;
+    for (int i = 1; i < parallel && std::cmp_less(i, jobs_.size()); ++i) helpers.emplace_back([this] { Work(); });
+    Work();
+  }
+
+ private:
+  void Work() {
+    for (std::size_t i = next_++; i < jobs_.size(); i = next_++) {
+      ImageJob& job = jobs_[i];
+      std::uint64_t fetched = 0;
+      job.copied = Copy(job, fetched);
+      const std::scoped_lock lock(mutex_);
+      const std::string outcome = !job.copied ? "failed" : fmt::format("{:.1f} MB copied", Megabytes(fetched));
+      deps_.progress(fmt::format("[{}/{}] {} -> {}: {}", ++finished_, jobs_.size(), job.image, job.to.Path(), outcome),
+                     true);
+    }
+  }
+
+  Result<KnownImage> Copy(const ImageJob& job, std::uint64_t& fetched) {
+    for (const ImageName* name : {&job.from, &job.to}) {
+      if (!oci::IsRepository(name->repository) || (!name->tag.empty() && !oci::IsTag(name->tag)) ||
+          (!name->digest.empty() && !oci::IsDigest(name->digest)))
+        return Fail(Error::Invalid("it is not an image's name: render the manifests first"));
+      if (const auto& store = stores_.at(name->registry); !store) return Fail(store.error());
+    }
+    oci::Store &source = **stores_.at(job.from.registry), &target = **stores_.at(job.to.registry);
+    const std::string tag = job.from.tag.empty() && job.from.digest.empty() ? "latest" : job.from.tag;
+    const auto digest = source.ResolveTag(job.from.repository, job.from.digest.empty() ? tag : job.from.digest, {});
+    if (!digest) return Fail(digest.error());
+    if (!job.from.digest.empty() && *digest != job.from.digest)
+      return Fail(Error::Invalid("the registry answers with another digest"));
+    if (job.from.Path() == job.to.Path()) return deps_.describe(target, job.to.repository, *digest);
+    auto graph = oci::ReadImageGraph(source, job.from.repository, *digest, {});
+    if (!graph) return Fail(std::move(graph).error());
+    const oci::ImageCopy copy{*std::move(graph), job.to.repository};
+    const auto show = [&](const oci::CopyProgress& progress) {
+      const std::scoped_lock lock(mutex_);
+      deps_.progress(fmt::format("[{}/{}] {:.0f} of {:.0f} MB of {}", finished_, jobs_.size(), Megabytes(progress.done),
+                                 Megabytes(progress.total), job.image),
+                     false);
+    };
+    // A tag beside a digest is a comment, and may name another image by now. So such an image is kept by pinned tags.
+    const bool pin = !job.from.digest.empty();
+    const auto copied = oci::CopyImages(source, target, {&copy, 1}, {.pin = pin, .progress = show}, {});
+    if (!copied) return Fail(copied.error());
+    fetched = copied->fetched;
+    if (!pin && target.ResolveTag(job.to.repository, tag, {}) != *digest)
+      if (auto tagged = target.PutManifest(job.to.repository, tag, oci::RootOf(copy.graph), {}); !tagged)
+        return Fail(std::move(tagged).error());
+    return deps_.describe(target, job.to.repository, *digest);
+  }
+
+  const ImagesDeps& deps_;
+  std::vector<ImageJob>& jobs_;
+  std::map<std::string, Result<std::unique_ptr<oci::Store>>> stores_;  // by host; complete before the threads start
+  std::atomic<std::size_t> next_ = 0;
+  std::mutex mutex_;
+  std::size_t finished_ = 0;  // guarded by mutex_
+};
+
+Result<std::vector<ImageJob>> PlanImageJobs(const ImageUsers& images, const api::RegionRules::Images& rules,
+                                            const ImageBook::Settings& settings) {
+  ImageBook book(settings);
+  std::vector<ImageJob> jobs;
+  std::map<std::string, std::string> source_of;  // by target repository
+  for (const auto& [image, users] : images) {
+    const ImageJob& job = jobs.emplace_back(image, ParseImage(image), ParseImage(book.Of(image, rules).reference));
+    if (job.from.Path() == job.to.Path()) continue;
+    const std::string& other = source_of.try_emplace(job.to.Path(), job.from.Path()).first->second;
+    if (other != job.from.Path())
+      return Fail(
+          Error::Invalid(fmt::format("{} and {} would both become {}: separate them with --mirror {}={}/other", other,
+                                     job.from.Path(), job.to.Path(), job.from.registry, rules.registries.front())));
+  }
+  return jobs;
+}
+
+CommandResult CopyManifestImages(const ImageUsers& images, const ImagesArguments& arguments, const ImagesDeps& deps) {
+  const auto rules = ReadImageRules(arguments, deps);
+  if (!rules) return Unusable(rules.error().message);
+  auto mirrors = ParseMirrors(arguments.mirrors);
+  if (!mirrors) return Unusable(mirrors.error().message);
+  const auto ca = arguments.ca_file.empty() ? std::string() : ReadFile(arguments.ca_file, kMaxImagesInput);
+  if (!ca) return Unusable(ca.error().message);
+  ImageBook::Settings settings{.mirrors = *std::move(mirrors)};
+  auto jobs = PlanImageJobs(images, *rules, settings);
+  if (!jobs) return Unusable(jobs.error().message);
+  ImageCopier(deps, *jobs).Run(*ca, arguments.parallel);
+
+  const ImageJob* current = nullptr;
+  settings.ask = [&](const auto&... /*image*/) { return current->copied; };
+  ImageBook lock(settings);
+  std::string errors;
+  for (const ImageJob& job : *jobs) {
+    current = &job;
+    if (job.copied)
+      (void)lock.Of(job.image, *rules);
+    else
+      errors += fmt::format("error: {}: {}\n", job.image, Printable(job.copied.error().message, 1000));
+  }
+  if (!errors.empty()) return {"", errors + "No lock file was written. Run the command again to continue.\n", 1};
+  if (arguments.lock_file.empty()) return {lock.Lock(), "", 0};
+  if (auto written = deps.write(arguments.lock_file, lock.Lock()); !written) return Failed(written.error());
+  return {"", fmt::format("wrote {0}: give it to `kubectl rempart fix --lock {0}`\n", arguments.lock_file), 0};
+}
+
+}  // namespace
+
+CLI::App* AddImagesCommand(CLI::App& app, ImagesArguments& arguments) {
+  auto* images =
+      app.add_subcommand("images", "Lists the images of manifests, and copies them into the region's registry");
+  images->require_subcommand(1);
+  const auto add = [&](const char* action, const char* description) {
+    auto* command = images->add_subcommand(action, description);
+    command->callback([&arguments, action] { arguments.action = action; });
+    command->add_option("PATH", arguments.paths, "Files, directories, - for stdin; default stdin");
+    command->add_option("-f,--filename", arguments.files, "The same, as kubectl has it; can be repeated")
+        ->allow_extra_args(false);
+    return command;
+  };
+  add("list", "Each image that the manifests name")
+      ->add_option("-o,--output", arguments.format, "text or json")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"text", "json"}));
+  auto* copy = add("copy", "Copies them with all platforms and signatures, and prints the lock file for fix");
+  copy->footer(
+      "  helm template shop ./chart | kubectl rempart images copy --write-lock images.lock.yaml\n\n"
+      "Uses the logins of `docker login`. After an interruption, run it again: finished layers are not copied twice.");
+  auto* to =
+      copy->add_option("--to", arguments.to, "Registry, with a project if it needs one; default the region's first");
+  copy->add_option("--region", arguments.region_file, "File with the SovereignRegion; default the cluster's")
+      ->excludes(to);
+  copy->add_option("--mirror", arguments.mirrors, "FROM=TO, as for fix; can be repeated")->allow_extra_args(false);
+  copy->add_option("--ca-file", arguments.ca_file,
+                   "CA certificates of the region's registry, in PEM; default the system's");
+  copy->add_option("--write-lock", arguments.lock_file, "Where to write the lock file; default standard output");
+  copy->add_option("--parallel", arguments.parallel, "Images at a time")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 32));
+  return images;
+}
+
+CommandResult RunImages(const ImagesArguments& arguments, const ImagesDeps& deps) {
+  std::vector<std::string> paths = arguments.files;
+  paths.insert(paths.end(), arguments.paths.begin(), arguments.paths.end());
+  if (paths.empty()) paths = {"-"};
+  const auto images = FindImages(manifest::ReadManifestFiles(paths, deps.read_stdin));
+  if (!images) return Unusable(images.error().message);
+  if (arguments.action == "list") return ListImages(*images, arguments);
+  // As when `helm template` has failed in front of the pipe.
+  return images->empty() ? Unusable("the manifests name no image") : CopyManifestImages(*images, arguments, deps);
+}
+
+}  // namespace rempart::cli

@@ -1,0 +1,26 @@
+// What `release describe` and `approve` say of a release's evidence. The status has verdicts and digests; findings and
+// packages are read from the registry, and verified again. Any thread.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "operator/airlock/approval.h"
+#include "operator/cli/release_command.h"
+
+namespace rempart::cli {
+
+// From status.evaluation; "" without one.
+std::string DescribeChecks(const Json& evaluation);
+
+// The findings, and what changed since the running release; "" if the airlock has no quarantine. If the registry cannot
+// be read, the text says so. Blocks.
+std::string DescribeEvidence(const ReleaseSubject& subject, const ReleaseArguments& arguments,
+                             const ReleaseWorld& world);
+
+// What an approval pins and accepts; nothing if the airlock has no quarantine. Errors: kInvalid, if such an approval
+// would not count.
+Result<std::optional<airlock::EvidenceTerms>> PlanEvidenceTerms(const ReleaseSubject& subject,
+                                                                const ReleaseArguments& arguments, WallTime now);
+
+}  // namespace rempart::cli

@@ -1,0 +1,82 @@
+// An airlock's checks of one image: signature, SBOM, provenance and vulnerabilities. Any thread. Decides from its
+// arguments alone; the large parts of documents come through a function.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "operator/api/reception.h"
+#include "operator/evidence/document.h"
+
+namespace rempart::evidence {
+
+// A signature or attestation that a key of the airlock has signed.
+struct Document {
+  std::string digest;  // of its blob
+  std::uint64_t size = 0;
+  bool enveloped = true;  // else it is a plain statement in a signed index
+  // The names of the keys that signed it, by the list that has them.
+  std::vector<std::string> suppliers, scanners, vex_authors;
+  Statement statement;
+};
+
+struct Platform {
+  std::string name;  // "linux/amd64"; "" for an image that is not an index
+  std::string digest;
+};
+
+struct ImageEvidence {
+  std::string image;  // its name in the release
+  std::string repository, digest;
+  std::vector<Platform> platforms;
+  std::vector<Document> documents;
+  std::size_t ignored = 0;  // attestations that are unreadable, too large, or signed by no key of the airlock
+};
+
+enum class Verdict { kPassed, kError, kFailed };  // the worst last
+const char* ToString(Verdict verdict);
+
+struct Check {
+  std::string image, name;
+  Verdict verdict = Verdict::kError;
+  std::string reason, message;
+  std::vector<std::string> evidence{};  // digests of documents
+};
+
+struct RatedFinding {
+  enum class State { kBlocking, kAccepted, kTolerated, kDismissed };
+  Finding finding;
+  State state = State::kBlocking;
+  std::string vex;  // the statement that dismisses it
+};
+
+struct Evaluation {
+  std::vector<Check> checks;
+  std::vector<RatedFinding> findings;  // one for each vulnerability and package, the worst first
+};
+
+struct Terms {
+  WallTime at{};                                // for which the reports' age is judged
+  std::optional<std::set<std::string>> pinned;  // if set, only these documents count
+  std::set<std::string> accepted;               // ids of findings
+};
+
+using LoadContent = std::function<Result<std::shared_ptr<const Content>>(const Document& document)>;
+
+Evaluation Evaluate(const ImageEvidence& evidence, const api::EvidencePolicy& policy, const Terms& terms,
+                    const LoadContent& load);
+
+// The SBOMs that describe the platforms which need evidence, also where the policy asks for none.
+std::vector<const Document*> SelectSboms(const ImageEvidence& evidence, const api::EvidencePolicy& policy,
+                                         const Terms& terms);
+
+// The first of the worst; null if there are none.
+const Check* WorstOf(const std::vector<Check>& checks);
+
+inline constexpr const char* kVulnerable = "Vulnerable";  // the reason of a check that accepting findings can fix
+
+}  // namespace rempart::evidence

@@ -1,0 +1,173 @@
+// `rempart-airlock export` and `import`.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "operator/airlock/version.h"
+#include "operator/main/airlock_app.h"
+#include "operator/main/registry_stores.h"
+#include "operator/reception/receiver.h"
+#include "operator/reception/version_range.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+#include "src/base/read_file.h"
+#include "src/daemon/cluster_client.h"
+#include "src/kube/list.h"
+#include "src/manifest/manifests.h"
+#include "src/oci/layout/layout_archive.h"
+
+namespace rempart {
+namespace {
+
+constexpr std::size_t kMaxAirlockFile = 16 * 1024 * 1024;
+
+int Complain(const Error& error) {
+  fmt::print(stderr, "error: {}\n", Printable(error.message, 2000));
+  return 1;
+}
+
+StoreSettings SettingsOf(const AirlockOptions& options) {
+  return {"rempart-airlock", options.login_file, options.registry_timeout};
+}
+
+Result<api::Airlock> DecodeWithSource(std::string_view json) {
+  const auto view = kube::ParseOnThread(json);
+  auto airlock = view ? api::DecodeAirlock(*view) : Fail(view.error());
+  if (!airlock) return airlock;
+  if (!airlock->Usable()) return Fail(Error::Invalid("the Airlock is invalid: " + airlock->invalid));
+  if (airlock->reception.value_or(api::Reception()).channels.empty())
+    return Fail(Error::Invalid("the Airlock has no spec.source.channels"));
+  return airlock;
+}
+
+Result<api::Airlock> ReadAirlockFile(const std::string& path) {
+  auto content = ReadFile(path, kMaxAirlockFile);
+  if (!content) return Fail(std::move(content).error());
+  manifest::NormalizeText(*content);
+  std::vector<Json> airlocks;
+  for (const manifest::DocumentText& document : manifest::SplitDocuments(*content)) {
+    manifest::Manifests read = manifest::ReadDocument(document);
+    if (!read.problems.empty())
+      return Fail(
+          Error::Invalid(fmt::format("{}:{}: {}", path, read.problems.front().line, read.problems.front().message)));
+    for (manifest::Manifest& one : read.objects)
+      if (MemberText(one.object, "kind") == api::kAirlocks.kind) airlocks.push_back(std::move(one.object));
+  }
+  if (airlocks.size() != 1)
+    return Fail(Error::Invalid(fmt::format("{}: has {} Airlocks: give one", path, airlocks.size())));
+  airlocks.front()["metadata"] = {
+      {"name", "file"}, {"uid", "file"}, {"resourceVersion", "1"}};  // which a server would set
+  auto airlock = DecodeWithSource(airlocks.front().dump(-1, ' ', false, Json::error_handler_t::replace));
+  return airlock ? airlock : Fail(std::move(airlock).error().While(path));
+}
+
+// `wanted`: CHANNEL or CHANNEL=VERSION.
+Status AddRelease(const std::string& wanted, const api::Reception& reception, oci::Source& source,
+                  std::vector<oci::ArchivedImage>& archived, const std::stop_token& stop) {
+  const auto equals = wanted.find('=');
+  const auto channel = std::ranges::find(reception.channels, wanted.substr(0, equals), &api::SourceChannel::name);
+  if (channel == reception.channels.end())
+    return Fail(Error::Invalid("--release " + wanted + ": spec.source has no such channel"));
+  const auto versions = reception::ListVersions(source, *channel, stop);
+  if (!versions) return Fail(versions.error());
+  const auto version = std::ranges::find_if(*versions, [&](const std::string& one) {
+    return equals == std::string::npos || airlock::CompareVersions(one, wanted.substr(equals + 1)) == 0;
+  });
+  if (version == versions->end())
+    return Fail(
+        Error::NotFound(wanted + ": no such version is in the channel's range and a tag of each of its images"));
+  const auto images = reception::ResolveVersion(source, *channel, *version, stop);
+  if (!images) return Fail(images.error());
+  const std::string tag = reception::TagOfVersion(*version);
+  for (const api::ReleaseImage& image : *images) {
+    auto graph = oci::ReadImageGraph(source, image.repository, image.digest, stop);
+    if (!graph) return Fail(std::move(graph).error());
+    archived.push_back({*std::move(graph), tag, fmt::format("{}-{}-{}", channel->name, image.name, tag)});
+    fmt::print("{}  {}\n", archived.back().name, image.ref());
+  }
+  return {};
+}
+
+// Returns what was done.
+Result<std::string> ImportVersion(const reception::Receiver& receiver, const std::string& version) {
+  reception::ChannelOutcome outcome;
+  for (const api::ReleasePtr& release : receiver.state.releases) {
+    if (airlock::CompareVersions(release->version, version) != 0) continue;
+    if (auto refreshed = receiver.Refresh(*release, outcome); !refreshed) return Fail(std::move(refreshed).error());
+    return fmt::format("the Release {} exists; its evidence is up to date", release->meta.key.name);
+  }
+  if (const std::string why = reception::WhyNotNew(version, receiver.state); !why.empty()) return "skipped: " + why;
+  if (auto received = receiver.ReceiveNew(version, outcome); !received) return Fail(std::move(received).error());
+  return fmt::format("release.rempart.dev/{} created", outcome.created.front());
+}
+
+Result<std::vector<api::ReleasePtr>> ListReleases(kube::Api& api, const std::stop_token& stop) {
+  std::vector<api::ReleasePtr> releases;
+  const auto add = [&](kube::View item) {
+    if (auto release = api::DecodeRelease(item))
+      releases.push_back(std::make_shared<api::Release>(*std::move(release)));
+  };
+  if (auto listed = kube::ForEachListed(api, api::kReleases, {}, add, stop); !listed)
+    return Fail(std::move(listed).error());
+  return releases;
+}
+
+}  // namespace
+
+int ExportReleases(const AirlockOptions& options, Clock& clock, const std::stop_token& stop) {
+  const auto airlock = ReadAirlockFile(options.airlock);
+  if (!airlock) return Complain(airlock.error());
+  const api::Reception reception = airlock->reception.value_or(api::Reception());
+  if (!reception.source)
+    return Complain(Error::Invalid(options.airlock + ": add spec.source.registry, which is exported from"));
+  const auto source = OpenStore(*reception.source, SettingsOf(options), clock);
+  if (!source) return Complain(source.error());
+  std::vector<std::string> wanted = options.releases;
+  if (wanted.empty())
+    for (const api::SourceChannel& channel : reception.channels) wanted.push_back(channel.name);
+  std::vector<oci::ArchivedImage> images;
+  for (const std::string& one : wanted)
+    if (auto added = AddRelease(one, reception, **source, images, stop); !added) return Complain(added.error());
+  const auto bytes = oci::WriteLayoutArchive(options.archive, **source, images, stop);
+  if (!bytes) return Complain(bytes.error());
+  fmt::print("wrote {}: {:.1f} MB\n", options.archive, static_cast<double>(*bytes) / 1e6);
+  return 0;
+}
+
+int ImportReleases(const AirlockOptions& options, Clock& clock, Random& random, const std::stop_token& stop) {
+  const auto source = oci::OpenLayoutArchive(options.archive);
+  if (!source) return Complain(source.error());
+  Metrics metrics;
+  const auto cluster = ConnectToCluster("rempart-airlock", options.kubeconfig, options.context, clock, random, metrics);
+  if (!cluster) return Complain(cluster.error());
+  const auto reply = cluster->api->Get(api::kAirlocks, {"", options.airlock}, stop);
+  const auto airlock = reply ? DecodeWithSource(reply->body) : Fail(reply.error());
+  if (!airlock) return Complain(airlock.error());
+  const api::Reception reception = airlock->reception.value_or(api::Reception());
+  const auto quarantine = OpenStore(reception.quarantine, SettingsOf(options), clock);
+  if (!quarantine) return Complain(quarantine.error());
+  const auto releases = ListReleases(*cluster->api, stop);
+  if (!releases) return Complain(releases.error());
+  int code = 0;
+  bool found = false;
+  for (const api::SourceChannel& channel : reception.channels) {
+    const auto versions = reception::ListVersions(**source, channel, stop);
+    if (!versions) return Complain(versions.error());
+    const auto state = reception::StateOfChannel(*airlock, channel.name, *releases);
+    for (const std::string& version : *versions) {
+      found = true;
+      auto done = ImportVersion({*airlock, channel, state, **source, **quarantine, *cluster->api, stop}, version);
+      if (done)
+        fmt::print("{} {}: {}\n", channel.name, version, *done);
+      else
+        code = Complain(std::move(done).error().While(channel.name + " " + version));
+    }
+  }
+  return found ? code
+               : Complain(Error::NotFound(options.archive + ": has no version of any channel of the airlock " +
+                                          options.airlock));
+}
+
+}  // namespace rempart

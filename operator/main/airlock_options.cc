@@ -1,0 +1,66 @@
+#include "operator/main/airlock_options.h"
+
+#include <CLI/CLI.hpp>
+#include <utility>
+
+namespace rempart {
+
+Parsed<AirlockOptions> ParseAirlockOptions(int argc, const char* const* argv) {
+  using Command = AirlockOptions::Command;
+  AirlockOptions options;
+  std::string interval = "1m", timeout = "60s";
+  CLI::App app("Receives suppliers' releases into a quarantine, evaluates them, and promotes approved ones.",
+               "rempart-airlock");
+  PrepareCommandLine(app);
+  app.require_subcommand(1);
+  const auto add = [&](const char* name, Command command, const char* description) {
+    CLI::App* one = app.add_subcommand(name, description);
+    one->callback([&options, command] { options.command = command; });
+    one->add_option("--registry-login-file", options.login_file,
+                    "Registry logins: a Docker config.json or a mounted pull Secret; default that of docker login")
+        ->envname("REMPART_REGISTRY_LOGIN_FILE");
+    one->add_option("--registry-timeout", timeout, "How long a registry may be silent")
+        ->envname("REMPART_REGISTRY_TIMEOUT")
+        ->capture_default_str();
+    if (command != Command::kExport) AddClusterOptions(*one, options);
+    return one;
+  };
+  CLI::App* receive =
+      add("receive", Command::kReceive, "Copies new versions into quarantine, and creates their Releases");
+  CLI::App* evaluate =
+      add("evaluate", Command::kEvaluate, "Evaluates Releases, and copies approved ones to the region's registry");
+  for (CLI::App* daemon : {receive, evaluate}) {
+    AddListeningOptions(*daemon, options);
+    AddLogOptions(*daemon, options);
+    daemon->add_option("--workers", options.workers, "Channels, or releases, at the same time")
+        ->envname("REMPART_WORKERS")
+        ->capture_default_str()
+        ->check(CLI::Range(1, 64));
+  }
+  evaluate->add_option("--interval", interval, "How often the quarantine is read for new evidence")
+      ->envname("REMPART_INTERVAL")
+      ->capture_default_str();
+  CLI::App* write =
+      add("export", Command::kExport, "Writes releases and their evidence to an OCI layout archive; needs no cluster");
+  write->add_option("ARCHIVE", options.archive, "The tar file to write")->required();
+  write->add_option("--airlock", options.airlock, "File with the Airlock's manifest, for its spec.source")->required();
+  write
+      ->add_option("--release", options.releases,
+                   "CHANNEL or CHANNEL=VERSION; can be repeated; default the newest of each channel")
+      ->allow_extra_args(false)
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  CLI::App* read =
+      add("import", Command::kImport, "Copies an archive's releases into quarantine, and creates their Releases");
+  read->add_option("ARCHIVE", options.archive, "A tar file that export wrote")->required();
+  read->add_option("--airlock", options.airlock, "The Airlock's name")->required();
+
+  if (auto end = ParseCommandLine(app, argc, argv)) return {std::nullopt, std::move(end->text), end->exit_code};
+  options.interval = ParseDuration(interval).value_or(Duration());
+  options.registry_timeout = ParseDuration(timeout).value_or(Duration());
+  if (std::min(options.interval, options.registry_timeout) < std::chrono::seconds(1))
+    return {std::nullopt, "--interval and --registry-timeout: give a time like 1m, one second at least\nSee --help.\n",
+            2};
+  return {options, "", 0};
+}
+
+}  // namespace rempart

@@ -1,0 +1,26 @@
+// The command line of rempart-airlock.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "src/base/clock.h"
+#include "src/daemon/command_line.h"
+
+namespace rempart {
+
+struct AirlockOptions : DaemonOptions {
+  enum class Command : std::uint8_t { kReceive, kEvaluate, kExport, kImport } command = Command::kReceive;
+  std::string login_file;  // "" for the user's Docker configuration
+  Duration registry_timeout{};
+  int workers = 4;
+  Duration interval{};                // of evaluate
+  std::string airlock;                // export: a file with its manifest; import: its name
+  std::vector<std::string> releases;  // of export: CHANNEL or CHANNEL=VERSION
+  std::string archive;
+};
+
+Parsed<AirlockOptions> ParseAirlockOptions(int argc, const char* const* argv);
+
+}  // namespace rempart

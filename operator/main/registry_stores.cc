@@ -1,0 +1,35 @@
+#include "operator/main/registry_stores.h"
+
+#include "src/base/read_file.h"
+#include "src/daemon/environment.h"
+#include "src/daemon/version.h"
+#include "src/oci/curl/curl_transport.h"
+
+namespace rempart {
+
+Result<std::unique_ptr<oci::Store>> OpenStore(const api::RegistryAddress& address, const StoreSettings& settings,
+                                              Clock& clock) {
+  constexpr std::size_t kMaxStoredReferrers = 4'000;  // ten years of daily scans
+  constexpr std::size_t kMaxCaFile = 4 * 1024 * 1024;
+  const std::string docker =
+      FromEnvironment("DOCKER_CONFIG").value_or(FromEnvironment("HOME").value_or("") + "/.docker");
+  const auto logins = [path = settings.login_file.empty() ? docker + "/config.json" : settings.login_file,
+                       host = address.host](const std::string& repository) {
+    return oci::LoadLogins(path, host, repository);
+  };
+  // libcurl ignores this variable, which OpenSSL and Go's tools honour.
+  const auto ca_file = address.ca.empty() ? FromEnvironment("SSL_CERT_FILE").value_or("") : "";
+  const auto ca = ca_file.empty() ? address.ca : ReadFile(ca_file, kMaxCaFile);
+  if (!ca) return Fail(Error(ca.error()).While("SSL_CERT_FILE"));
+  return oci::MakeStore({.host = address.host == "docker.io" ? "registry-1.docker.io" : address.host,
+                         .ca_pem = address.ca,
+                         .logins = logins,
+                         .user_agent = UserAgent(settings.program),
+                         .timeout = std::chrono::ceil<std::chrono::milliseconds>(settings.timeout),
+                         .prefix = address.prefix,
+                         .retries = settings.retries,
+                         .max_referrers = kMaxStoredReferrers},
+                        clock, oci::MakeCurlTransport(*ca));
+}
+
+}  // namespace rempart

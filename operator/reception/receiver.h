@@ -1,0 +1,54 @@
+// Copies releases of one channel from a supplier's registry, or an archive, into the quarantine, and creates their
+// Releases. It keeps no state, and verifies digests only: the evaluator judges what has arrived. Any thread; calls
+// block.
+#pragma once
+
+#include <cstdint>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "operator/api/airlock.h"
+#include "operator/reception/selection.h"
+#include "src/kube/api.h"
+#include "src/oci/copy.h"
+#include "src/oci/store.h"
+
+namespace rempart::reception {
+
+// The channel's versions in `source`, the newest first.
+Result<std::vector<std::string>> ListVersions(oci::Source& source, const api::SourceChannel& channel,
+                                              const std::stop_token& stop);
+// The digests under a version's tag.
+Result<std::vector<api::ReleaseImage>> ResolveVersion(oci::Source& source, const api::SourceChannel& channel,
+                                                      const std::string& version, const std::stop_token& stop);
+
+struct ChannelOutcome {
+  std::vector<api::ReceptionProblem> problems;
+  std::vector<std::string> created;  // names of Releases
+  std::uint64_t fetched = 0;         // bytes
+  Duration retry_after{0};           // the longest that a registry asked for
+};
+
+// All that it refers to outlives it.
+struct Receiver {
+  const api::Airlock& airlock;
+  const api::SourceChannel& channel;
+  const ChannelState& state;
+  oci::Source& source;
+  oci::Store& quarantine;
+  kube::Api& api;
+  std::stop_token stop;
+
+  // The newest new version, and the signatures and attestations that were added to active releases.
+  ChannelOutcome Poll() const;
+  // For one that WhyNotNew allows.
+  Status ReceiveNew(const std::string& version, ChannelOutcome& outcome) const;
+  // Errors: also one with the reason api::kTagMoved.
+  Status Refresh(const api::Release& release, ChannelOutcome& outcome) const;
+};
+
+// A condition's reason for an error of a registry: Unavailable, Denied, NotFound or Invalid.
+std::string ReasonOf(const Error& error);
+
+}  // namespace rempart::reception

@@ -1,0 +1,34 @@
+// Which versions of a channel are received, and which of its releases are kept up to date. Pure; any thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "operator/airlock/history.h"
+#include "operator/api/airlock.h"
+
+namespace rempart::reception {
+
+// The versions in the range that every one of the images' tag lists has, the newest first.
+std::vector<std::string> CommonVersions(const std::vector<std::vector<std::string>>& tags, const std::string& range);
+
+// What the cluster knows of one channel of an airlock.
+struct ChannelState {
+  std::vector<api::ReleasePtr> releases;  // the newest first
+  airlock::History history;
+};
+ChannelState StateOfChannel(const api::Airlock& airlock, const std::string& channel,
+                            std::vector<api::ReleasePtr> releases);
+
+// Why the version must not become a new Release; "" if it may.
+std::string WhyNotNew(const std::string& version, const ChannelState& state);
+// Those to try, in this order, until one is received. `versions`: the newest first.
+std::vector<std::string> SelectNewVersions(const std::vector<std::string>& versions, const ChannelState& state);
+
+// Those whose evidence is still copied and evaluated: the ones on their way, the running one, and the one before it.
+std::vector<api::ReleasePtr> SelectActive(const std::vector<api::ReleasePtr>& newest_first);
+
+// A valid object name: "web-2.4.1".
+std::string ReleaseName(const std::string& channel, const std::string& version);
+
+}  // namespace rempart::reception

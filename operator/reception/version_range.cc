@@ -1,0 +1,91 @@
+#include "operator/reception/version_range.h"
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <charconv>
+#include <vector>
+
+#include "operator/airlock/version.h"
+
+namespace rempart::reception {
+namespace {
+
+using airlock::CompareVersions;
+
+// "^2.4": the operator, the numbers before the first wildcard, and "-rc.1" or "".
+struct RangeTerm {
+  std::string op;
+  std::vector<long> numbers;
+  std::string prerelease;
+
+  // The first version above all that share its first `count` numbers, pre-releases included.
+  std::string Above(std::size_t count) const {
+    std::vector<long> next(numbers.begin(), numbers.begin() + static_cast<std::ptrdiff_t>(count));
+    ++next.back();
+    return fmt::format("{}-0", fmt::join(next, "."));
+  }
+
+  bool Matches(std::string_view version) const {
+    if (numbers.empty()) return op != "<" && op != ">" && op != "!=";
+    const auto order = CompareVersions(version, fmt::format("{}{}", fmt::join(numbers, "."), prerelease));
+    const auto is_below = [&](std::size_t count) { return CompareVersions(version, Above(count)) < 0; };
+    const bool is_equal = numbers.size() == 3 ? order == 0 : order >= 0 && is_below(numbers.size());
+    if (op == ">=") return order >= 0;
+    if (op == ">") return order > 0 && !is_equal;
+    if (op == "<") return order < 0;
+    if (op == "<=") return order < 0 || is_equal;
+    if (op == "!=") return !is_equal;
+    if (op == "~") return order >= 0 && is_below(std::min<std::size_t>(numbers.size(), 2));
+    if (op != "^") return is_equal;
+    std::size_t count = 1;  // up to the first number that is not zero
+    while (count < numbers.size() && numbers[count - 1] == 0) ++count;
+    return order >= 0 && is_below(count);
+  }
+};
+
+bool MatchesAllTerms(std::string_view version, std::string_view terms) {
+  static const re2::RE2 pattern("[ ,]*(>=|<=|!=|[<>=~^]|) *v?([0-9xX*.]+)(-[0-9A-Za-z.-]+|)");
+  re2::StringPiece rest(terms.data(), terms.size());
+  bool takes_prereleases = false;
+  std::string core;
+  for (RangeTerm term; re2::RE2::Consume(&rest, pattern, &term.op, &core, &term.prerelease); term = {}) {
+    for (std::string_view left = core; !left.empty();) {
+      int number = 0;
+      const auto [end, error] = std::from_chars(left.data(), left.data() + left.size(), number);
+      if (error != std::errc()) break;
+      term.numbers.push_back(number);
+      left.remove_prefix(std::min(static_cast<std::size_t>(end - left.data()) + 1, left.size()));
+    }
+    if (!term.Matches(version)) return false;
+    takes_prereleases = takes_prereleases || !term.prerelease.empty();
+  }
+  return takes_prereleases || !version.substr(0, version.find('+')).contains('-');
+}
+
+}  // namespace
+
+std::optional<std::string> VersionOfTag(const std::string& tag) {
+  static const re2::RE2 pattern(
+      R"(v?[0-9]{1,9}\.[0-9]{1,9}\.[0-9]{1,9}(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?(_[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?)");
+  if (!re2::RE2::FullMatch(tag, pattern)) return std::nullopt;
+  std::string version = tag;
+  std::ranges::replace(version, '_', '+');
+  return version;
+}
+
+std::string TagOfVersion(std::string version) {
+  std::ranges::replace(version, '+', '_');
+  return version;
+}
+
+bool IsInRange(std::string_view version, std::string_view range) {
+  for (auto end = range.find("||"); end != std::string_view::npos; end = range.find("||")) {
+    if (MatchesAllTerms(version, range.substr(0, end))) return true;
+    range.remove_prefix(end + 2);
+  }
+  return MatchesAllTerms(version, range);
+}
+
+}  // namespace rempart::reception

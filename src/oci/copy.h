@@ -1,0 +1,47 @@
+// Copies images with their signatures and attestations. What the target has is not fetched again, so a copy that was
+// interrupted continues where it stopped. Any thread; calls block.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <stop_token>
+#include <string>
+
+#include "src/base/json.h"
+#include "src/oci/image_graph.h"
+#include "src/oci/store.h"
+
+namespace rempart::oci {
+
+struct ImageCopy {
+  ImageGraph graph;
+  std::string repository;  // in the target
+};
+
+struct CopyProgress {
+  std::uint64_t total = 0;    // bytes of all blobs
+  std::uint64_t done = 0;     // of them, copied or found in the target
+  std::uint64_t fetched = 0;  // read from the source
+};
+
+struct CopyOptions {
+  // Gives each manifest the tag PinTag(digest). Garbage collection removes untagged manifests, and in some registries
+  // even those that a tagged index lists.
+  bool pin = false;
+  int parallel = 4;                                     // blobs at a time
+  std::function<void(const CopyProgress&)> progress{};  // called by one thread at a time
+};
+
+// No manifest is pushed before every blob of every image is in the target. Signatures that only the target has stay.
+Result<CopyProgress> CopyImages(Source& source, Store& target, std::span<const ImageCopy> images,
+                                const CopyOptions& options, const std::stop_token& stop);
+
+std::string PinTag(const std::string& digest);  // "rempart-<hex>"
+
+// A manifest as an index lists it, with its artifactType and annotations.
+Json DescribeManifest(const Manifest& manifest);
+// The manifest of the graph's image itself.
+const Manifest& RootOf(const ImageGraph& graph);
+
+}  // namespace rempart::oci

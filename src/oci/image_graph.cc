@@ -1,0 +1,187 @@
+#include "src/oci/image_graph.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <utility>
+
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+
+namespace rempart::oci {
+namespace {
+
+using Role = GraphNode::Role;
+
+constexpr int kMaxGraphDepth = 4;
+constexpr int kMaxReferrerLevels = 2;  // an SBOM, and its signature
+constexpr const char* kDockerList = "application/vnd.docker.distribution.manifest.list.v2+json";
+constexpr const char* kDockerManifest = "application/vnd.docker.distribution.manifest.v2+json";
+
+Result<Descriptor> ParseDescriptor(const Json& json) {
+  Descriptor descriptor{.blob = {MemberText(json, "digest")}, .media_type = MemberText(json, "mediaType")};
+  if (!IsDigest(descriptor.blob.digest)) return Fail(Error::Invalid("an entry has no sha256 digest"));
+  const Json& size = ValueAt(json, {"size"});
+  if (!size.is_number_unsigned() || size.get<std::uint64_t>() > kMaxBlobBytes)
+    return Fail(Error::Invalid(fmt::format("an entry's size is missing, or above {} GiB", kMaxBlobBytes >> 30U)));
+  descriptor.blob.size = size.get<std::uint64_t>();
+  for (const char* member : {"os", "architecture", "variant"})
+    if (const std::string part = Printable(TextOrEmpty(ValueAt(json, {"platform", member})), 32); !part.empty())
+      descriptor.platform += (descriptor.platform.empty() ? "" : "/") + part;
+  descriptor.signature = TextOrEmpty(ValueAt(json, {"annotations", "dev.cosignproject.cosign/signature"}));
+  // A runtime selects by platform alone, so an entry with a real platform is an image whatever it is annotated as.
+  descriptor.is_attestation = descriptor.platform == "unknown/unknown" &&
+                              ValueAt(json, {"annotations", "vnd.docker.reference.type"}) == "attestation-manifest";
+  return descriptor;
+}
+
+// Windows' base layers, which registries do not hold.
+bool IsForeign(const Descriptor& layer) {
+  return layer.media_type.contains(".foreign.") || layer.media_type.contains(".nondistributable.");
+}
+
+class GraphReader {
+ public:
+  GraphReader(Registry& registry, ImageGraph& graph, const std::stop_token& stop)
+      : registry_(registry), graph_(graph), stop_(stop) {}
+
+  Status Read() {
+    auto root = Fetch(graph_.digest, Role::kImage);
+    if (!root) return Fail(std::move(root).error());
+    if (auto added = Add(*std::move(root), 0); !added) return added;
+    std::vector<std::string> images;
+    for (const GraphNode& node : graph_.nodes)
+      if (node.role == Role::kImage) images.push_back(node.manifest.digest);
+    for (const std::string& digest : images) {
+      if (auto tagged = AddTagged(digest); !tagged) return tagged;
+      if (auto referrers = AddReferrers(digest, 1); !referrers) return referrers;
+    }
+    return {};
+  }
+
+ private:
+  Result<GraphNode> Fetch(const std::string& reference, Role role) {
+    auto manifest = registry_.GetManifest(graph_.repository, reference, stop_);
+    if (!manifest) return Fail(std::move(manifest).error());
+    manifest_bytes_ += manifest->bytes.size();
+    if (++fetched_ > kMaxGraphManifests || manifest_bytes_ > kMaxGraphBytes) {
+      return Fail(
+          Error::Invalid(fmt::format("the image and its attestations have more than {} manifests, or {} MiB of them",
+                                     kMaxGraphManifests, kMaxGraphBytes >> 20U)));
+    }
+    auto parsed = ParseManifest(*manifest);
+    if (!parsed) return Fail(std::move(parsed).error().While("the manifest " + manifest->digest));
+    for (const Blob& blob : parsed->blobs) blob_bytes_ += blob.size;
+    if (blob_bytes_ > kMaxImageBytes)
+      return Fail(Error::Invalid(fmt::format("the image is larger than {} GiB", kMaxImageBytes >> 30U)));
+    manifest->media_type = parsed->media_type;
+    return GraphNode{.role = role, .manifest = *std::move(manifest), .parsed = *std::move(parsed)};
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): at most kMaxGraphDepth deep
+  Status Add(GraphNode node, int depth) {
+    seen_.insert(node.manifest.digest);
+    if (node.parsed.is_index) {
+      if (depth == kMaxGraphDepth) return Fail(Error::Invalid("the image's indexes are nested too deeply"));
+      for (const Descriptor& entry : node.parsed.entries) {
+        if (seen_.contains(entry.blob.digest)) continue;
+        const bool attests = node.role == Role::kImage && entry.is_attestation;
+        auto child = Fetch(entry.blob.digest, attests ? Role::kAttestation : node.role);
+        if (!child) return Fail(std::move(child).error());
+        child->platform = entry.platform;
+        if (auto added = Add(*std::move(child), depth + 1); !added) return added;
+      }
+    }
+    graph_.nodes.push_back(std::move(node));
+    return {};
+  }
+
+  Status AddTagged(const std::string& digest) {
+    for (const char* suffix : {".sig", ".att", ".sbom"}) {
+      const std::string tag = ReferrersTag(digest) + suffix;
+      auto node = Fetch(tag, Role::kTagged);
+      if (!node && node.error().kind == ErrorKind::kNotFound) continue;
+      if (!node) return Fail(std::move(node).error());
+      node->tag = tag;
+      if (!node->parsed.is_index) graph_.nodes.push_back(*std::move(node));
+    }
+    return {};
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): at most kMaxReferrerLevels deep
+  Status AddReferrers(const std::string& digest, int level) {
+    const auto referrers = registry_.Referrers(graph_.repository, digest, stop_);
+    if (!referrers) return Fail(referrers.error());
+    for (const std::string& referrer : *referrers) {
+      if (seen_.contains(referrer)) continue;
+      auto node = Fetch(referrer, Role::kReferrer);
+      // A fall-back tag can still list what was deleted.
+      if (!node && node.error().kind == ErrorKind::kNotFound) continue;
+      if (!node) return Fail(std::move(node).error());
+      if (node->parsed.subject != digest) continue;
+      const bool is_signed = std::ranges::all_of(node->parsed.entries, [](const Descriptor& layer) {
+        return layer.media_type.starts_with("application/vnd.dev.sigstore.bundle");
+      });
+      if (auto added = Add(*std::move(node), 0); !added) return added;
+      if (is_signed || level == kMaxReferrerLevels) continue;
+      if (auto added = AddReferrers(referrer, level + 1); !added) return added;
+    }
+    return {};
+  }
+
+  Registry& registry_;
+  ImageGraph& graph_;
+  const std::stop_token& stop_;
+  std::set<std::string> seen_;
+  std::size_t fetched_ = 0, manifest_bytes_ = 0;
+  std::uint64_t blob_bytes_ = 0;
+};
+
+}  // namespace
+
+Result<ParsedManifest> ParseManifest(const Manifest& manifest) {
+  // Of two members with one name, a container runtime might take the other.
+  const auto json = ParseJson(manifest.bytes, {.max_bytes = kMaxManifest, .max_depth = 20, .unique_keys = true});
+  if (!json) return Fail(json.error());
+  const Json &manifests = ValueAt(*json, {"manifests"}), &layers = ValueAt(*json, {"layers"});
+  const Json& config = ValueAt(*json, {"config"});
+  ParsedManifest parsed{.media_type = MemberText(*json, "mediaType"),
+                        .is_index = manifests.is_array(),
+                        .subject = TextOrEmpty(ValueAt(*json, {"subject", "digest"}))};
+  if (ValueAt(*json, {"schemaVersion"}) != 2 || parsed.is_index == config.is_object() ||
+      (!layers.is_null() && (parsed.is_index || !layers.is_array())))
+    return Fail(Error::Invalid("it is neither an image manifest nor an index"));
+  const auto types = parsed.is_index ? std::array{kIndexType, kDockerList} : std::array{kManifestType, kDockerManifest};
+  if (parsed.media_type.empty()) parsed.media_type = types[0];
+  if (parsed.media_type != types[0] && parsed.media_type != types[1])
+    return Fail(Error::Invalid("its mediaType does not fit its content: " + Printable(parsed.media_type, 100)));
+  const Json& entries = parsed.is_index ? manifests : layers;
+  if (entries.size() > kMaxManifestEntries)
+    return Fail(Error::Invalid(fmt::format("it has more than {} entries", kMaxManifestEntries)));
+  if (!parsed.is_index) {
+    auto descriptor = ParseDescriptor(config);
+    if (!descriptor) return Fail(std::move(descriptor).error());
+    parsed.blobs.push_back(std::move(descriptor->blob));
+  }
+  for (const Json& entry : entries) {
+    auto descriptor = ParseDescriptor(entry);
+    if (!descriptor) return Fail(std::move(descriptor).error());
+    if (!parsed.is_index && IsForeign(*descriptor)) continue;
+    if (!parsed.is_index) parsed.blobs.push_back(descriptor->blob);
+    parsed.entries.push_back(*std::move(descriptor));
+  }
+  return parsed;
+}
+
+Result<ImageGraph> ReadImageGraph(Registry& registry, const std::string& repository, const std::string& digest,
+                                  const std::stop_token& stop) {
+  ImageGraph graph{repository, digest, {}};
+  if (auto read = GraphReader(registry, graph, stop).Read(); !read) return Fail(std::move(read).error());
+  return graph;
+}
+
+std::string ReferrersTag(const std::string& digest) { return "sha256-" + digest.substr(digest.find(':') + 1); }
+
+}  // namespace rempart::oci

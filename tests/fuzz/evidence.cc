@@ -1,0 +1,41 @@
+// Attestations: envelopes, SBOMs, provenance, reports and VEX. What is read is printable, and a report that could not
+// be read never passes.
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "operator/evidence/changes.h"
+#include "operator/evidence/checks.h"
+#include "operator/evidence/vex.h"
+#include "tests/fuzz/fuzz.h"
+
+int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace rempart;
+  using namespace rempart::evidence;
+  const auto printable = [](const std::string& text) {
+    fuzz::Must(std::ranges::none_of(text, [](char c) { return static_cast<unsigned char>(c) < ' '; }),
+               "text is printable");
+  };
+  (void)ParseEnvelope(std::string(fuzz::Text(data, size)));
+  const auto content = std::make_shared<Content>();
+  const auto statement = ParseStatement(fuzz::Text(data, size), *content);
+  if (!statement) return 0;
+  for (const PackageChange& one : ComparePackages({}, content->packages).added) printable(one.name + one.after);
+  VexIndex vex;
+  vex.Add(content->statements);
+  if (const VexStatement* found = vex.Find({.id = "CVE-1", .purl = "pkg:deb/a@1"}, {"acme/web", {"sha256:ab"}}))
+    printable(found->status);
+
+  const ImageEvidence image{
+      "web", "acme/web", "sha256:ab", {{"", "sha256:ab"}}, {{"d", 0, true, {"k"}, {"k"}, {"k"}, *statement}}};
+  const api::EvidencePolicy policy{
+      .needs_sbom = true, .builders = {"b"}, .vulnerabilities = api::VulnerabilityPolicy()};
+  const Evaluation evaluation =
+      Evaluate(image, policy, {.at = std::chrono::sys_days(std::chrono::year(2026) / 12 / 18)},
+               [&](const Document&) { return Result<std::shared_ptr<const Content>>(content); });
+  for (const Check& check : evaluation.checks) printable(check.message);
+  if (evaluation.checks.back().verdict == Verdict::kPassed)
+    fuzz::Must(statement->kind == Kind::kReport && statement->error.empty() && content->findings.empty(),
+               "only a clean report passes");
+  return 0;
+}

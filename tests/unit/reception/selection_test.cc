@@ -1,0 +1,95 @@
+#include "operator/reception/selection.h"
+
+#include <gmock/gmock.h>
+
+#include <memory>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "operator/reception/version_range.h"
+
+namespace rempart::reception::selection_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+TEST(VersionRange, ReadsRangesAsHelmUsersWriteThem) {
+  const std::vector<std::tuple<const char*, const char*, const char*>> rows{// range, inside, outside
+                                                                            {">=2.0.0 <3", "2.99.0", "3.0.0"},
+                                                                            {">= 2.0.0, < 3", "v2.0.0", "1.9.9"},
+                                                                            {"^2.4", "2.9.0", "2.3.9"},
+                                                                            {"^0.4.1", "0.4.9", "0.5.0"},
+                                                                            {"~2.4.1", "2.4.7", "2.5.0"},
+                                                                            {"2.x", "2.1.0", "3.0.0"},
+                                                                            {"2.4", "2.4.9", "2.5.0"},
+                                                                            {"<=2.4", "2.4.9", "2.5.0"},
+                                                                            {">2.4", "2.5.0", "2.4.9"},
+                                                                            {"1.x || 3.x", "3.0.0", "2.0.0"},
+                                                                            {"^2 !=2.4.1", "2.4.2", "2.4.1"},
+                                                                            {"", "9.0.0+build-5", "9.0.0-rc.1"},
+                                                                            {"*", "0.0.1", "1.0.0-alpine"},
+                                                                            {">=2.0.0-0", "2.1.0-rc.1", "1.9.0"},
+                                                                            {"^2.0.0-0", "2.0.0-rc.1", "3.0.0-rc.1"}};
+  for (const auto& [range, inside, outside] : rows) {
+    EXPECT_TRUE(IsInRange(inside, range)) << inside << " in " << range;
+    EXPECT_FALSE(IsInRange(outside, range)) << outside << " in " << range;
+  }
+}
+
+TEST(CommonVersions, AreFullVersionsThatEveryImageHasNewestFirst) {
+  EXPECT_THAT(
+      CommonVersions(
+          {{"2.9.0", "latest", "2.10.0", "2.11.0", "2.10", "2.1.0_b5"}, {"2.10", "2.1.0_b5", "2.10.0", "2.9.0"}}, ""),
+      ElementsAre("2.10.0", "2.9.0", "2.1.0+b5"));
+}
+
+api::ReleasePtr MakeRelease(const std::string& version, const std::string& state, const std::string& status = "") {
+  api::Release release;
+  release.meta.key.name = release.meta.uid = "web-" + version;
+  release.version = version;
+  release.state = state;
+  release.released_into = state == "Pending" ? "" : "france";
+  release.status_json = status;
+  return std::make_shared<api::Release>(release);
+}
+
+// keel-hq/keel#901
+TEST(SelectNewVersions, NoneThatIsOlderThanAKnownRelease) {
+  const ChannelState state{{MakeRelease("8.1.0", "Pending")}, {}};
+  EXPECT_THAT(SelectNewVersions({"8.1.0", "8.1.0-rc1", "8.0.0"}, state), IsEmpty());
+  EXPECT_THAT(SelectNewVersions({"8.2.0", "v8.1.0"}, state), ElementsAre("8.2.0"));
+}
+
+TEST(SelectNewVersions, NoneThatRetentionHasRemoved) {
+  const ChannelState state{{},
+                           {{.uid = "a", .version = "2.0.0", .state = airlock::State::kRolledOut},
+                            {.uid = "b", .version = "2.2.0", .state = airlock::State::kWentBack}}};
+  EXPECT_THAT(SelectNewVersions({"2.2.0", "2.1.0", "1.0.0"}, state), ElementsAre("2.1.0"));
+  EXPECT_THAT(WhyNotNew("2.0.0", state), HasSubstr("released before"));
+}
+
+TEST(SelectNewVersions, AnUnsignedOrAbortedNewerOneDoesNotEndTheChannel) {
+  const ChannelState state{
+      {MakeRelease("99.0.0", "Pending", R"({"evaluation":{"checks":[{"name":"signature","result":"Failed"}]}})"),
+       MakeRelease("2.5.0", "Aborted"), MakeRelease("2.4.0", "RolledOut")},
+      {}};
+  EXPECT_THAT(SelectNewVersions({"99.0.0", "2.5.0", "2.4.1"}, state), ElementsAre("2.4.1"));
+}
+
+TEST(SelectActive, StaysSmallAfterAYear) {
+  std::vector<api::ReleasePtr> releases{MakeRelease("3.0.0", "Pending")};
+  for (int day = 365; day > 0; --day)
+    releases.push_back(MakeRelease("2.0." + std::to_string(day), day % 2 == 0 ? "Pending" : "RolledOut"));
+  EXPECT_THAT(SelectActive(releases), ElementsAre(releases[0], releases[1], releases[3]));
+}
+
+TEST(ReleaseName, IsAValidObjectName) {
+  EXPECT_EQ(ReleaseName("web", "2.4.1"), "web-2.4.1");
+  EXPECT_EQ(ReleaseName("My_App", "v1.0.0-RC.-x+b-"), "my-app-v1.0.0-rc--x-b-0");
+}
+
+}  // namespace
+}  // namespace rempart::reception::selection_test

@@ -77,11 +77,12 @@ def with_peer(tool: str) -> Callable[[Images, str, str], Usage]:
             copy = run("skopeo", "--insecure-policy", "copy", "--all", "--preserve-digests", "--src-tls-verify=false", "--dest-tls-verify=false",
                        f"docker://{source}/{name}:1.0.0", f"docker://{target}/{name}:1.0.0")
         where = target if tool == "oras" else source
-        return [copy, run("cosign", "verify", "--key", "cosign.pub", "--insecure-ignore-tlog", "--trusted-root", "root.json", f"{where}/{name}@{digest}")]
+        offline = ["--insecure-ignore-tlog", "--trusted-root", "root.json"]
+        return [copy, run("cosign", "verify", "--key", "cosign.pub", *offline, f"{where}/{name}@{digest}")]
 
     def copy_all(images: Images, source: str, target: str) -> Usage:
         with ThreadPoolExecutor(AT_A_TIME) as pool:
-            usages = [usage for both in pool.map(lambda image: one(*image, source, target), images.items()) for usage in both]
+            usages = [usage for both in pool.map(lambda name: one(name, images[name], source, target), images) for usage in both]
         return Usage(sum(usage.cpu for usage in usages), max(usage.memory for usage in usages))
     return copy_all
 
@@ -91,18 +92,21 @@ def declare_airlock(images: Images, source: str, target: str) -> None:
     groups = [names[start::AT_A_TIME] for start in range(min(AT_A_TIME, len(names)))]
     channels = [{"name": f"c{number}", "images": [{"name": name.split("/")[1], "repository": name} for name in group]}
                 for number, group in enumerate(groups)]
-    spec = {"region": "france", "registry": {"host": "registry.example"}, "signatures": [{"name": "vendor", "publicKey": key, "repositories": ["**"]}],
+    spec = {"region": "france", "registry": {"host": "registry.example"},
+            "signatures": [{"name": "vendor", "publicKey": key, "repositories": ["**"]}],
             "approvals": {"quorum": 1, "approvers": [{"name": "one", "publicKey": key}]}, "waves": [{"name": "all", "selector": {}}],
             "source": {"registry": {"host": source}, "channels": channels}, "quarantine": {"registry": {"host": target}}}
     run("kubectl", "delete", "airlocks,releases.rempart.dev", "--all")
-    Path("airlock.json").write_text(json.dumps({"apiVersion": "rempart.dev/v1alpha1", "kind": "Airlock", "metadata": {"name": "bench"}, "spec": spec}))
+    airlock = {"apiVersion": "rempart.dev/v1alpha1", "kind": "Airlock", "metadata": {"name": "bench"}, "spec": spec}
+    Path("airlock.json").write_text(json.dumps(airlock))
     run("kubectl", "apply", "-f", "airlock.json")
 
 
 def with_rempart(images: Images, _source: str, _target: str) -> Usage:
     programs = [subprocess.Popen(["rempart-airlock", role, "--metrics-addr", "0", "--health-addr", "0"], stderr=subprocess.DEVNULL)
                 for role in ("receive", "evaluate")]
-    watch = ["kubectl", "get", "releases.rempart.dev", "--watch", "--request-timeout=10m", "-o", r'jsonpath={.metadata.name} {.status.evaluation.result}{"\n"}']
+    watch = ["kubectl", "get", "releases.rempart.dev", "--watch", "--request-timeout=10m",
+             "-o", r'jsonpath={.metadata.name} {.status.evaluation.result}{"\n"}']
     passed = set()
     with subprocess.Popen(watch, stdout=subprocess.PIPE, text=True) as releases:
         for line in releases.stdout or []:

@@ -65,7 +65,8 @@ class Repository:
         return self.put_image(tag, [self.put_blob("application/vnd.oci.image.layer.v1.tar+gzip", layer) for layer in layers])
 
     def sign(self, digest: str, key: str) -> None:
-        critical = {"identity": {"docker-reference": self.path}, "image": {"docker-manifest-digest": digest}, "type": "cosign container image signature"}
+        critical = {"identity": {"docker-reference": self.path}, "image": {"docker-manifest-digest": digest},
+                    "type": "cosign container image signature"}
         payload = json.dumps({"critical": critical, "optional": None}).encode()
         self.attach(digest, ".sig", self.put_blob("application/vnd.dev.cosign.simplesigning.v1+json", payload), signature(key, payload))
 

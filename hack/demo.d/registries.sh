@@ -9,6 +9,7 @@ log: {level: info, accesslog: {disabled: true}}
 storage: {filesystem: {rootdirectory: "$state/$1.data"}}
 http: {addr: "127.0.0.1:0", secret: loopback}
 Y
+  : >"$state/$1.log"
   OTEL_TRACES_EXPORTER=none "$(tools_dir)/bin/registry" serve "$state/$1.yaml" >"$state/$1.log" 2>&1 &
   reception_pids+=($!)
   wait_until 30 is_listening "$1"

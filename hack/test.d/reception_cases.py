@@ -12,6 +12,7 @@ import traceback
 from pathlib import Path
 
 import yaml
+
 from reception_servers import Handler, Server, until
 from reception_world import BUILDER, World, now, trivy
 
@@ -231,6 +232,29 @@ def killed_receiver_and_moved_tag(world):
     stored.write_bytes(content)
     world.start("evaluator")
     world.condition("job-2.0.0", "RolledOut", "RolledOut")
+
+
+@case
+def restored_release(world):
+    digest = signed(world, "kept")
+    world.tag("kept", digest, "2.0.0")
+    world.declare("kept")
+    world.condition("kept-2.0.0", "Evaluated", "Passed")
+    world.approve("kept-2.0.0")
+    world.condition("kept-2.0.0", "RolledOut", "RolledOut")
+    backup = world.get("releases", "kept-2.0.0")
+    world.kill("receiver")
+    world.kubectl("delete", "-n", "acme", "tenantworkload/kept", "--cascade=foreground")
+    world.kubectl("delete", "airlock/kept", "releases.rempart.dev/kept-2.0.0", "--timeout=60s")
+    world.declare("kept", minimum="1h")
+    world.kubectl("apply", "-f", world.write({**backup, "metadata": {"name": "kept-2.0.0"}, "status": {}}))
+    world.condition("kept-2.0.0", "Promoted", "ApprovalsMissing")
+    for approver in ("anne", "bruno"):
+        world.release("restore", "kept", "--proven", "kept-2.0.0", "--key", f"{approver}.pem")
+    world.condition("kept-2.0.0", "RolledOut", "RolledOut")
+    world.condition("kept-2.0.0", "Promoted", "NotNeeded")
+    world.kubectl("wait", "-n", "acme", "deployment/kept", "--for=create", "--timeout=60s")
+    world.runs("kept", digest)
 
 
 @case

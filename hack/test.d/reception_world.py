@@ -98,7 +98,8 @@ class World:
         spec = {"region": "france", "registry": {"host": self.region.host, "ca": self.ca},
                 "signatures": [key("vendor") | {"repositories": ["acme/**"]}], "approvals": {"quorum": 2, "approvers": approvers},
                 "waves": [{"name": "all", "selector": {}}],
-                "source": {"every": "1s", "channels": [{"name": name, "images": [{"name": "app", "repository": f"acme/{name}"}], "versions": ">=2.0.0 <3"}]},
+                "source": {"every": "1s",
+                           "channels": [{"name": name, "images": [{"name": "app", "repository": f"acme/{name}"}], "versions": ">=2.0.0 <3"}]},
                 "quarantine": {"registry": {"host": self.quarantine.host, "prefix": "sas", "ca": self.ca}, "minimum": minimum}}
         if polls:
             spec["source"]["registry"] = {"host": self.source, "ca": self.ca}
@@ -137,7 +138,8 @@ class World:
         self.run("supplier", "crane", "tag", f"{self.supplier.host}/acme/{name}@{digest}", version)
 
     def layers_of(self, name, digest):
-        return [one["digest"] for one in json.loads(self.run("supplier", "crane", "manifest", f"{self.supplier.host}/acme/{name}@{digest}"))["layers"]]
+        manifest = json.loads(self.run("supplier", "crane", "manifest", f"{self.supplier.host}/acme/{name}@{digest}"))
+        return [one["digest"] for one in manifest["layers"]]
 
     def cosign(self, verb, name, digest, *flags, key="vendor", older=False):
         user, where = ("scanner", f"{self.quarantine.host}/sas") if key == "scanner" else ("supplier", self.supplier.host)
@@ -169,7 +171,8 @@ class World:
         def conditions():
             return self.get(kind, name).get("status", {}).get("conditions", [])
         return until(lambda: f"{name}: {wanted} is {reason} with '{words}': {json.dumps(conditions(), indent=1)}",
-                     lambda: [one for one in conditions() if (one["type"], one["reason"]) == (wanted, reason) and words in one["message"]])[0]["message"]
+                     lambda: [one for one in conditions()
+                              if (one["type"], one["reason"]) == (wanted, reason) and words in one["message"]])[0]["message"]
 
     def release(self, *words, **options):
         return self.run("approver", "kubectl-rempart", "release", *words, merged=True, **options)

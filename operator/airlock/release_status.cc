@@ -191,9 +191,14 @@ Happened HappenedTo(const ReleaseFacts& facts, const Progress& before) {
   };
   const bool may_run = release.Usable() && !release.meta.deleting && !release.aborted && !facts.outdated;
   happened.withdrawn = !may_run;
-  const bool approvable = facts.in_quarantine ? ReadQuarantineStatus(release, *facts.airlock).approvable
-                                              : facts.verification.result == Verification::kVerified;
-  if (may_run && approvable && !facts.approval.enough &&
+  bool approvable = facts.verification.result == Verification::kVerified;
+  if (facts.in_quarantine) {
+    const QuarantineStatus quarantine = ReadQuarantineStatus(release, *facts.airlock);
+    approvable = quarantine.approvable;
+    // Enough approvers have signed, but not for evidence that passes, or an acceptance has expired.
+    if (quarantine.promoted.reason == "EvidenceNotApproved") happened.approved = false;
+  }
+  if (may_run && approvable && !happened.approved &&
       is_one_of(state, {State::kPending, State::kRollingOut, State::kPaused}))
     happened.events.insert(api::Happening::kApprovalNeeded);
   if (is_one_of(state, {State::kGoingBack, State::kStopped}) && before.state != state && !release.aborted &&

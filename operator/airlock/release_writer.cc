@@ -24,7 +24,7 @@ Result<std::optional<Duration>> ReleaseWriter::Update(const api::Airlock& airloc
   for (const std::size_t i : plan.send) {
     const Notice& notice = facts.notices[i];
     const bool approval = notice.event == api::ToString(api::Happening::kApprovalNeeded);
-    const std::string& why = approval ? facts.approval.message : facts.progress.message;
+    const std::string& why = approval && !facts.approval.enough ? facts.approval.message : facts.progress.message;
     outside_.Send(airlock, name, notice, NoticeDocument(notice, {release, facts.region, why}, facts.language));
   }
   return plan.look_again;

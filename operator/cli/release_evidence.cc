@@ -8,6 +8,7 @@
 
 #include "operator/airlock/admission.h"
 #include "operator/airlock/quarantine.h"
+#include "operator/airlock/release_status.h"
 #include "operator/airlock/status_json.h"
 #include "operator/airlock/version.h"
 #include "operator/cli/release_actions.h"
@@ -48,17 +49,19 @@ Result<ImageDetails> ReadDetailsAt(const api::RegistryAddress& address, const ap
   api::EvidencePolicy policy = airlock->reception.value_or(api::Reception()).evidence;
   if (policy.vulnerabilities) policy.vulnerabilities->max_age = std::chrono::years(100);  // the checks judge the age
   const evidence::LoadContent load = reader.Loader(**registry, {});
+  // An approver is shown the very evidence that the approval will pin. For a release that has ended, the newest.
+  evidence::Terms terms{.at = world.now};
+  if (const Json evaluation = airlock::CurrentEvaluation(release, *airlock);
+      !evaluation.is_null() && !airlock::HasEnded(release))
+    terms.pinned = CitedDigests(evaluation);
   ImageDetails details;
-  for (const evidence::Document* sbom : evidence::SelectSboms(reader.evidence(), policy, {})) {
+  for (const evidence::Document* sbom :
+       evidence::SelectSboms(reader.evidence(), policy, policy.needs_sbom ? terms : evidence::Terms())) {
     const auto content = load(*sbom);
     if (!content) return Fail(content.error());
     if (!details.packages) details.packages.emplace();
     details.packages->insert(details.packages->end(), (*content)->packages.begin(), (*content)->packages.end());
   }
-  // An approver is shown the very reports that the approval will pin.
-  evidence::Terms terms{.at = world.now};
-  if (const Json evaluation = airlock::CurrentEvaluation(release, *airlock); !evaluation.is_null())
-    terms.pinned = CitedDigests(evaluation);
   evidence::Evaluation evaluation = evidence::Evaluate(reader.evidence(), policy, terms, load);
   const evidence::Check& last = evaluation.checks.back();
   if (last.name == "vulnerabilities" &&

@@ -16,6 +16,7 @@ using State = RatedFinding::State;
 
 constexpr Duration kClockSkew = std::chrono::minutes(5);
 constexpr std::size_t kIdsInMessage = 5;
+constexpr std::uint64_t kMaxVexBytes = 32 * 1024 * 1024;  // of one platform, which are in memory together
 
 // Scanners and indexes disagree on whether they name a variant.
 bool SamePlatform(const std::string& a, const std::string& b) {
@@ -111,7 +112,10 @@ class Checker {
     std::ranges::stable_sort(findings, {}, [](const RatedFinding& one) {
       return std::tuple(one.state, -static_cast<int>(one.finding.severity));
     });
-    return Summarize(check, findings, policy);
+    const std::string remark = check.message;
+    Summarize(check, findings, policy);
+    check.message += remark;
+    return check;
   }
 
  private:
@@ -160,9 +164,14 @@ class Checker {
 
   // A scanner that is given an index scans one platform of it.
   bool HasScanned(const Statement& report, const Platform& platform) const {
-    if (!report.scanned_platform.empty() && !platform.name.empty())
-      return SamePlatform(report.scanned_platform, platform.name);
-    return Has(report.subjects, platform.digest) || evidence_.platforms.size() == 1;
+    const auto may_be = [&](const Platform& one) {
+      return report.scanned_platform.empty() || one.name.empty() || SamePlatform(report.scanned_platform, one.name);
+    };
+    if (!may_be(platform)) return false;
+    if (Has(report.subjects, platform.digest) || Has(report.scanned_digests, platform.digest)) return true;
+    // "linux/amd64" could also be linux/amd64/v3, if the index has both.
+    return std::ranges::none_of(evidence_.platforms,
+                                [&](const Platform& one) { return one.digest != platform.digest && may_be(one); });
   }
 
   std::string WhyUnusable(const Statement& report, const Platform& platform) const {
@@ -214,17 +223,31 @@ class Checker {
     return reports;
   }
 
+  // None if one cannot be read, since that one may take a dismissal back. The check's message then says so.
+  std::vector<const Document*> SelectVex(const Platform& platform, Check& check) const {
+    std::vector<const Document*> documents = Find(Kind::kVex, platform);
+    std::uint64_t bytes = 0;
+    std::string why;
+    for (const Document* one : documents) {
+      Cite(check, *one);
+      bytes += one->size;
+      if (!one->statement.error.empty()) why = one->digest + " cannot be read: " + one->statement.error;
+    }
+    if (bytes > kMaxVexBytes) why = fmt::format("the documents are above {} MiB", kMaxVexBytes >> 20U);
+    if (why.empty()) return documents;
+    check.message = "; VEX is ignored, because " + why;
+    return {};
+  }
+
   Status AddFindings(const Platform& platform, const std::vector<const Document*>& reports,
                      const api::VulnerabilityPolicy& policy, const LoadContent& load, Check& check,
                      Findings& rated) const {
     std::vector<std::shared_ptr<const Content>> kept;  // the index points into them
     VexIndex vex;
-    for (const Document* document : Find(Kind::kVex, platform)) {
-      if (!document->statement.error.empty()) continue;
+    for (const Document* document : SelectVex(platform, check)) {
       auto content = load(*document);
       if (!content) return Fail(std::move(content).error());
-      vex.Add(kept.emplace_back(*std::move(content))->statements);
-      Cite(check, *document);
+      vex.Add(kept.emplace_back(*std::move(content))->statements, terms_.at + kClockSkew);
     }
     const VexSubject subject{evidence_.repository, {platform.digest, evidence_.digest}};
     for (const Document* report : reports) {

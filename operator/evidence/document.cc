@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/evidence/predicates.h"
+#include "src/base/json_values.h"
 #include "src/crypto/base64.h"
 #include "src/crypto/dsse.h"
 
@@ -15,13 +16,8 @@ namespace {
 
 constexpr std::string_view kInTotoPayload = "application/vnd.in-toto+json";
 constexpr std::size_t kMaxEnvelopeSignatures = 16, kMaxStatementSubjects = 1'024;
-// A parsed value takes 20 bytes and more, so the size alone would not bound memory. Anybody can attach an envelope.
+// Anybody can attach an envelope, but a statement is parsed only after its signature is verified.
 constexpr std::size_t kMaxEnvelopeValues = 100'000, kMaxStatementValues = 12'000'000;
-
-bool HasAtMost(std::string_view json, std::size_t values) {
-  return std::cmp_less_equal(std::ranges::count_if(json, [](char c) { return c == ',' || c == '[' || c == ':'; }),
-                             values);
-}
 
 Status ParseProvenance(kube::View predicate, Statement& statement, Content& /*content*/) {
   const bool is_v1 = predicate["runDetails"].exists();
@@ -60,7 +56,7 @@ kube::View EitherOf(kube::View object, std::string_view name, std::string_view o
 }  // namespace
 
 Result<Statement> ParseStatement(std::string_view json, Content& content) {
-  if (!HasAtMost(json, kMaxStatementValues))
+  if (!HasAtMostValues(json, kMaxStatementValues))
     return Fail(Error::Invalid(fmt::format("it has more than {} values", kMaxStatementValues)));
   kube::Document parser(kMaxDocumentBytes);
   const auto root = parser.Parse(json);
@@ -89,7 +85,7 @@ Result<Statement> ParseStatement(std::string_view json, Content& content) {
 
 Result<Envelope> ParseEnvelope(std::string json) {
   const auto refuse = [] { return Fail(Error::Invalid("it is not a DSSE envelope of an in-toto statement")); };
-  if (!HasAtMost(json, kMaxEnvelopeValues)) return refuse();
+  if (!HasAtMostValues(json, kMaxEnvelopeValues)) return refuse();
   Envelope envelope;
   Result<std::string> payload;
   {

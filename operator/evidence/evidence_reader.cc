@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/airlock/image_signature.h"
+#include "src/oci/copy.h"
 
 namespace rempart::evidence {
 namespace {
@@ -18,7 +19,8 @@ constexpr std::string_view kBundleType = "application/vnd.dev.sigstore.bundle.v0
 constexpr std::string_view kEnvelopeType = "application/vnd.dsse.envelope.v1+json";
 constexpr std::string_view kPlainStatementType = "application/vnd.in-toto+json";
 constexpr std::size_t kMaxSignatureBytes = 256 * 1024;
-constexpr std::size_t kMaxDocuments = 5'000;  // of one image
+constexpr std::size_t kMaxDocuments = 5'000;              // of one image
+constexpr std::size_t kMaxAttachmentConfig = 512 * 1024;  // cosign lists each layer there
 constexpr std::size_t kLargeDocument = 4 * 1024 * 1024;
 
 bool IsSignedType(const oci::Descriptor& layer) {
@@ -29,6 +31,13 @@ bool IsSignedType(const oci::Descriptor& layer) {
 std::unique_lock<std::mutex> TakeTurn(std::size_t bytes) {
   static std::mutex large;
   return bytes > kLargeDocument ? std::unique_lock(large) : std::unique_lock<std::mutex>();
+}
+
+void KeepSubjectsOf(const ImageEvidence& image, Statement& statement) {
+  std::erase_if(statement.subjects, [&](const std::string& digest) {
+    return digest != image.digest && std::ranges::count(image.platforms, digest, &Platform::digest) == 0;
+  });
+  statement.subjects.shrink_to_fit();
 }
 
 template <class Signer>
@@ -76,12 +85,18 @@ Status EvidenceReader::ReadLayers(oci::Registry& registry, bool in_index, Known&
   for (const oci::GraphNode& node : graph_.nodes) {
     if (node.role == Role::kImage || node.parsed.is_index || (node.role == Role::kAttestation) != in_index) continue;
     for (const oci::Descriptor& layer : node.parsed.entries) {
-      const std::string key = layer.blob.digest + layer.media_type + layer.signature;
+      const std::string key =
+          fmt::format("{} {} {} {}", layer.blob.digest, layer.blob.size, layer.media_type, layer.signature);
       if (!(in_index ? layer.media_type == kPlainStatementType : IsSignedType(layer)) || known.contains(key)) continue;
       if (known.size() == kMaxDocuments)
         return Fail(Error::Invalid(fmt::format("the image has more than {} attestations: delete some", kMaxDocuments)));
       const auto before = known_.find(key);
       auto read = before == known_.end() ? ReadLayer(registry, layer, stop) : before->second;
+      // Its descriptor has a wrong size, or the blob is damaged. It may be repaired, so this is not remembered.
+      if (!read && read.error().kind == ErrorKind::kInvalid) {
+        ++evidence_.ignored;
+        continue;
+      }
       if (!read) return Fail(std::move(read).error());
       std::optional<Document>& document = known[key] = *std::move(read);
       if (!document) {
@@ -89,6 +104,7 @@ Status EvidenceReader::ReadLayers(oci::Registry& registry, bool in_index, Known&
         continue;
       }
       if (in_index) document->suppliers = index_signers;
+      KeepSubjectsOf(evidence_, document->statement);
       evidence_.documents.push_back(*document);
     }
   }
@@ -100,6 +116,7 @@ Result<std::optional<Document>> EvidenceReader::ReadLayer(oci::Registry& registr
   if (layer.blob.size > kMaxDocumentBytes) return std::nullopt;
   auto bytes = registry.GetBlob(image_.repository, layer.blob.digest, layer.blob.size, stop);
   if (!bytes) return Fail(std::move(bytes).error());
+  if (bytes->size() != layer.blob.size) return std::nullopt;
   Document document{
       .digest = layer.blob.digest, .size = layer.blob.size, .enveloped = layer.media_type != kPlainStatementType};
   if (bytes->size() <= kMaxSignatureBytes &&
@@ -154,17 +171,24 @@ LoadContent EvidenceReader::Loader(oci::Registry& registry, const std::stop_toke
 
 oci::ImageGraph SelectTrusted(const oci::ImageGraph& graph, const ImageEvidence& evidence,
                               const std::set<std::string>& cited) {
-  std::set<std::string> trusted = cited;
+  std::set<std::pair<std::string, std::uint64_t>> trusted;
   for (const Document& one : evidence.documents)
-    if (one.statement.kind != Kind::kReport) trusted.insert(one.digest);
+    if (one.statement.kind != Kind::kReport || cited.contains(one.digest)) trusted.emplace(one.digest, one.size);
+  const auto is_trusted = [&](const oci::Descriptor& layer) {
+    return IsSignedType(layer) && trusted.contains({layer.blob.digest, layer.blob.size});
+  };
   oci::ImageGraph selected{graph.repository, graph.digest, {}};
   for (const oci::GraphNode& node : graph.nodes) {
-    const auto& layers = node.parsed.entries;
-    const bool is_signed =
-        std::ranges::all_of(layers, IsSignedType) &&
-        std::ranges::any_of(layers, [&](const auto& layer) { return trusted.contains(layer.blob.digest); });
-    if (node.role == Role::kImage || node.role == Role::kAttestation || (!node.parsed.is_index && is_signed))
+    if (node.role == Role::kImage || node.role == Role::kAttestation) {
       selected.nodes.push_back(node);
+      continue;
+    }
+    if (node.parsed.is_index || node.parsed.blobs.front().size > kMaxAttachmentConfig) continue;
+    auto kept = oci::FilterLayers(node, is_trusted);
+    // A referrer is known by its digest, so it is taken whole or not at all.
+    if (kept && !kept->parsed.entries.empty() &&
+        (node.role == Role::kTagged || kept->manifest.digest == node.manifest.digest))
+      selected.nodes.push_back(*std::move(kept));
   }
   return selected;
 }

@@ -95,10 +95,10 @@ Status ParseOpenVex(kube::View predicate, Statement& statement, Content& content
   return parsed;
 }
 
-void VexIndex::Add(const std::vector<VexStatement>& statements) {
+void VexIndex::Add(const std::vector<VexStatement>& statements, WallTime latest) {
   for (const VexStatement& statement : statements)
     for (const std::string& id : statement.vulnerabilities)
-      if (!id.empty()) by_vulnerability_.emplace(id, &statement);
+      if (!id.empty() && (!statement.dismisses || statement.time <= latest)) by_vulnerability_.emplace(id, &statement);
 }
 
 const VexStatement* VexIndex::Find(const Finding& finding, const VexSubject& subject) const {

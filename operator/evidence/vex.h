@@ -18,7 +18,8 @@ struct VexSubject {
 class VexIndex {
  public:
   // Of a document that was attested for the subject. `statements` outlive the index.
-  void Add(const std::vector<VexStatement>& statements);
+  // A dismissal that is dated after `latest` is left out: nothing could take it back.
+  void Add(const std::vector<VexStatement>& statements, WallTime latest);
   // The latest one about this vulnerability in this image or package; null for none.
   const VexStatement* Find(const Finding& finding, const VexSubject& subject) const;
 

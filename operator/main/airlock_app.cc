@@ -42,7 +42,8 @@ int RunAirlockDaemon(const AirlockOptions& options, Clock& clock, Random& random
     return OpenStore(address, {"rempart-airlock", options.login_file, options.registry_timeout}, clock);
   });
   cache::Watches watches(*cluster->api, clock, random, metrics);
-  const reception::ReceptionDeps deps{stores, watches, runner, *cluster->api, clock, metrics, registries};
+  reception::AirlockSlots slots((options.workers + 1) / 2);
+  const reception::ReceptionDeps deps{stores, watches, runner, *cluster->api, clock, metrics, registries, slots};
   std::optional<reception::ReceiverController> receiver;
   std::optional<reception::EvaluatorController> evaluator;
   if (options.command == AirlockOptions::Command::kReceive) {

@@ -32,7 +32,7 @@ Parsed<AirlockOptions> ParseAirlockOptions(int argc, const char* const* argv) {
   for (CLI::App* daemon : {receive, evaluate}) {
     AddListeningOptions(*daemon, options);
     AddLogOptions(*daemon, options);
-    daemon->add_option("--workers", options.workers, "Channels, or releases, at the same time")
+    daemon->add_option("--workers", options.workers, "Channels, or releases, at the same time; one airlock gets half")
         ->envname("REMPART_WORKERS")
         ->capture_default_str()
         ->check(CLI::Range(1, 64));

@@ -14,7 +14,7 @@ struct AirlockOptions : DaemonOptions {
   enum class Command : std::uint8_t { kReceive, kEvaluate, kExport, kImport } command = Command::kReceive;
   std::string login_file;  // "" for the user's Docker configuration
   Duration registry_timeout{};
-  int workers = 4;
+  int workers = 8;
   Duration interval{};                // of evaluate
   std::string airlock;                // export: a file with its manifest; import: its name
   std::vector<std::string> releases;  // of export: CHANNEL or CHANNEL=VERSION

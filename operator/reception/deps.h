@@ -9,6 +9,7 @@
 
 #include "operator/airlock/stores.h"
 #include "operator/cache/watches.h"
+#include "operator/reception/airlock_slots.h"
 #include "src/base/metrics.h"
 #include "src/kube/api.h"
 #include "src/kube/runner.h"
@@ -46,6 +47,7 @@ struct ReceptionDeps {
   Clock& clock;
   Metrics& metrics;
   RegistryClients& registries;
+  AirlockSlots& slots;
 };
 
 }  // namespace rempart::reception

@@ -56,17 +56,21 @@ EvaluatorController::EvaluatorController(const ReceptionDeps& deps, std::string 
   WakeOnChanges(deps.runner.AddController({"evaluator", [this](auto& context) { return Reconcile(context); }}));
 }
 
+std::vector<api::ReleasePtr> EvaluatorController::ActiveBeside(const api::Release& release) const {
+  return SelectActive(ReleasesOfChannel(release.airlock, release.channel, deps_.stores.ReleasesOf(release.airlock)),
+                      [this](const api::Release& one) { return !deps_.stores.ApprovalsOf(one.meta.key.name).empty(); });
+}
+
 void EvaluatorController::WakeOnChanges(const kube::Waker& wake) {
   airlock::Stores& stores = deps_.stores;
-  stores.releases.AddListener([wake, &stores](const auto& before, const auto& after) {
+  stores.releases.AddListener([this, wake](const auto& before, const auto& after) {
     const auto terms = [](const api::Release& one) { return std::tie(one.meta.uid, one.meta.generation, one.state); };
     if (before && after && terms(*before) == terms(*after)) return;
     const api::Release& changed = after ? *after : *before;
     wake.Now(changed.meta.key);
     // An older one becomes active again when a newer one goes.
-    if (!before || (after && !airlock::IsProven(*before))) return;
-    for (const auto& other : stores.ReleasesOf(changed.airlock))
-      if (other->channel == changed.channel) wake.Now(other->meta.key);
+    if (!before || (after && !after->aborted && !airlock::IsProven(*before))) return;
+    for (const auto& other : ActiveBeside(changed)) wake.Now(other->meta.key);
   });
   stores.approvals.AddListener([wake](const auto& before, const auto& after) {
     if (const std::string& release = (after ? after : before)->release; !release.empty()) wake.Now({"", release});
@@ -83,28 +87,21 @@ void EvaluatorController::WakeOnChanges(const kube::Waker& wake) {
 Result<kube::Outcome> EvaluatorController::Reconcile(kube::ReconcileContext& context) {
   const auto release = deps_.stores.releases.Get(context.key());
   const auto airlock = release ? deps_.stores.airlocks.Get({"", release->airlock}) : nullptr;
-  const auto is_active = [&] {
-    const auto active =
-        SelectActive(StateOfChannel(*airlock, release->channel, deps_.stores.ReleasesOf(release->airlock)).releases);
-    return std::ranges::any_of(active, [&](const auto& one) { return one->meta.uid == release->meta.uid; });
-  };
+  const auto is_this = [&](const api::ReleasePtr& one) { return one->meta.uid == release->meta.uid; };
+  const Json written = release ? ValueAt(api::StatusBefore(release->status_json), {"evaluation"}) : Json();
   // One that rolled out before the airlock had a quarantine was never in it.
-  if (!airlock || !airlock->Usable() || !airlock->reception || !is_active() ||
-      (airlock::HasEnded(*release) && release->promoted_under.empty())) {
+  if (!airlock || !airlock->Usable() || !airlock->reception || std::ranges::none_of(ActiveBeside(*release), is_this) ||
+      (airlock::HasEnded(*release) && written.is_null())) {
     const std::scoped_lock lock(mutex_);
     readers_.erase(context.key().name);
     return kube::Outcome::AwaitChange();
   }
+  const auto slot = deps_.slots.TryTake(airlock->meta.key.name);
+  if (!slot) return kube::Outcome::Requeue(std::chrono::milliseconds(250));
   const auto quarantine = deps_.registries.Get(airlock->reception->quarantine);
   if (!quarantine) return Fail(quarantine.error());
   const std::shared_ptr<Readers> readers = ReadersOf(*release, airlock);
-  Pass pass{*release,
-            *airlock,
-            *airlock->reception,
-            readers->images,
-            **quarantine,
-            context,
-            ValueAt(api::StatusBefore(release->status_json), {"evaluation"})};
+  Pass pass{*release, *airlock, *airlock->reception, readers->images, **quarantine, context, written};
   return EvaluateAndPromote(pass);
 }
 
@@ -164,8 +161,11 @@ Result<kube::Outcome> EvaluatorController::EvaluateAndPromote(Pass& pass) {
   }
   Json evaluation = EvaluationJson(release, pass.airlock, latest, plan);
   const Json before = ValueAt(pass.written, {"promotion"});
-  // An outage of the quarantine does not stop a rollout whose images have left it.
-  if (was_promoted && (has_ended || plan.allowed || !is_known)) {
+  if (has_ended && MemberText(before, "reason") != kPromoted) {
+    evaluation["promotion"] =
+        PromotionJson("NotNeeded", "its rollout has ended without a promotion, as after a restore");
+  } else if (was_promoted && (has_ended || plan.allowed || !is_known)) {
+    // An outage of the quarantine does not stop a rollout whose images have left it.
     evaluation["promotion"] = before;
   } else if (!plan.allowed) {
     evaluation["promotion"] = PromotionJson(plan.reason, plan.message);

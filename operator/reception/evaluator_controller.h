@@ -47,6 +47,7 @@ class EvaluatorController {
   Json Promote(Pass& pass, const std::set<std::string>& cited);
   Status Write(Pass& pass, Json evaluation);
   std::shared_ptr<Readers> ReadersOf(const api::Release& release, const api::AirlockPtr& airlock);
+  std::vector<api::ReleasePtr> ActiveBeside(const api::Release& release) const;  // in its channel
   void WakeOnChanges(const kube::Waker& wake);
 
   const ReceptionDeps deps_;

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/airlock/release_status.h"
 #include "operator/reception/version_range.h"
 #include "src/base/printable.h"
 
@@ -17,9 +18,13 @@ constexpr std::size_t kMaxProblemText = 1000;
 Status CopyToQuarantine(const Receiver& receiver, const std::vector<api::ReleaseImage>& images,
                         ChannelOutcome& outcome) {
   std::vector<oci::ImageCopy> copies;
+  std::size_t bytes = 0;
   for (const api::ReleaseImage& image : images) {
     auto graph = oci::ReadImageGraph(receiver.source, image.repository, image.digest, receiver.stop);
     if (!graph) return Fail(std::move(graph).error());
+    bytes += graph->manifest_bytes;
+    if (bytes > oci::kMaxGraphBytes)
+      return Fail(Error::Invalid(fmt::format("the release's manifests are above {} MiB", oci::kMaxGraphBytes >> 20U)));
     copies.push_back({*std::move(graph), image.repository});
   }
   const auto copied = oci::CopyImages(receiver.source, receiver.quarantine, copies, {.pin = true}, receiver.stop);
@@ -133,8 +138,13 @@ ChannelOutcome Receiver::Poll() const {
     // An older version is no substitute for one that is only delayed.
     if (received || received.error().kind == ErrorKind::kTransient) break;
   }
+  if (versions && IsBlockedByUnsigned(*versions, state))
+    outcome.problems.push_back({versions->front(), "NotSigned",
+                                "the three newest versions are not signed, and no older one is tried: check "
+                                "spec.signatures, or exclude them by the channel's versions"});
   const auto report = airlock.reports.find(channel.name);
-  for (const api::ReleasePtr& release : SelectActive(state.releases)) {
+  const auto has_approval = [](const api::Release& one) { return !airlock::ReadRecordedApprovals(one).empty(); };
+  for (const api::ReleasePtr& release : SelectActive(state.releases, has_approval)) {
     const bool may_ask = versions && outcome.retry_after == Duration::zero();
     const Status refreshed = may_ask ? Refresh(*release, outcome) : Status();
     const bool moved = !refreshed && ReasonOf(refreshed.error()) == api::kTagMoved;

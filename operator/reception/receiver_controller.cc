@@ -47,6 +47,8 @@ Result<kube::Outcome> ReceiverController::Reconcile(kube::ReconcileContext& cont
     const Status removed = airlock->reports.contains(key.name) ? Report(key, nullptr, context.stop()) : Status();
     return removed ? Result<kube::Outcome>(kube::Outcome::AwaitChange()) : Fail(removed.error());
   }
+  const auto slot = deps_.slots.TryTake(airlock->meta.key.name);
+  if (!slot) return kube::Outcome::Requeue(std::chrono::milliseconds(250));
   const auto source = deps_.registries.Get(*reception.source), quarantine = deps_.registries.Get(reception.quarantine);
   ChannelOutcome outcome;
   if (source && quarantine) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <map>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -52,14 +53,18 @@ std::vector<std::string> CommonVersions(const std::vector<std::vector<std::strin
   return versions;
 }
 
+std::vector<api::ReleasePtr> ReleasesOfChannel(const std::string& airlock, const std::string& channel,
+                                               std::vector<api::ReleasePtr> releases) {
+  std::erase_if(releases, [&](const auto& one) { return one->airlock != airlock || one->channel != channel; });
+  std::ranges::sort(releases, IsNewer, [](const auto& one) { return one->version; });
+  return releases;
+}
+
 ChannelState StateOfChannel(const api::Airlock& airlock, const std::string& channel,
                             std::vector<api::ReleasePtr> releases) {
-  std::erase_if(releases,
-                [&](const auto& one) { return one->airlock != airlock.meta.key.name || one->channel != channel; });
-  std::ranges::sort(releases, IsNewer, [](const auto& one) { return one->version; });
   auto history = airlock::ReadHistory(ValueAt(api::StatusBefore(airlock.status_json), {"history"}));
   std::erase_if(history, [&](const airlock::HistoryEntry& entry) { return entry.channel != channel; });
-  return {std::move(releases), std::move(history)};
+  return {ReleasesOfChannel(airlock.meta.key.name, channel, std::move(releases)), std::move(history)};
 }
 
 std::string WhyNotNew(const std::string& version, const ChannelState& state) {
@@ -89,7 +94,18 @@ std::vector<std::string> SelectNewVersions(const std::vector<std::string>& versi
   return selected;
 }
 
-std::vector<api::ReleasePtr> SelectActive(const std::vector<api::ReleasePtr>& newest_first) {
+bool IsBlockedByUnsigned(const std::vector<std::string>& versions, const ChannelState& state) {
+  const auto is_unsigned = [&](const std::string& version) {
+    return std::ranges::any_of(state.releases, [&](const api::ReleasePtr& one) {
+      return CompareVersions(version, one->version) == 0 && IsKnownUnsigned(*one);
+    });
+  };
+  return versions.size() > kNewestVersionsTried &&
+         std::ranges::all_of(versions | std::views::take(kNewestVersionsTried), is_unsigned);
+}
+
+std::vector<api::ReleasePtr> SelectActive(const std::vector<api::ReleasePtr>& newest_first,
+                                          const std::function<bool(const api::Release&)>& has_approval) {
   std::vector<api::ReleasePtr> active;
   int proven = 0, waiting = 0;
   for (const api::ReleasePtr& release : newest_first) {
@@ -101,7 +117,7 @@ std::vector<api::ReleasePtr> SelectActive(const std::vector<api::ReleasePtr>& ne
       // `release resume` raises the attempt, and the state follows once that is promoted.
       is_active = !airlock::IsFinal(state) || (release->attempt > 1 && !release->aborted && proven == 0);
     } else {
-      is_active = proven == 0 && ++waiting <= kMaxWaitingReleases;
+      is_active = proven == 0 && (++waiting <= kMaxWaitingReleases || has_approval(*release));
     }
     if (is_active && release->Usable() && !release->meta.deleting) active.push_back(release);
   }

@@ -1,6 +1,7 @@
 // Which versions of a channel are received, and which of its releases are kept up to date. Pure; any thread.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,9 @@ struct ChannelState {
   std::vector<api::ReleasePtr> releases;  // the newest first
   airlock::History history;
 };
+// The newest first.
+std::vector<api::ReleasePtr> ReleasesOfChannel(const std::string& airlock, const std::string& channel,
+                                               std::vector<api::ReleasePtr> releases);
 ChannelState StateOfChannel(const api::Airlock& airlock, const std::string& channel,
                             std::vector<api::ReleasePtr> releases);
 
@@ -25,8 +29,13 @@ std::string WhyNotNew(const std::string& version, const ChannelState& state);
 // Those to try, in this order, until one is received. `versions`: the newest first.
 std::vector<std::string> SelectNewVersions(const std::vector<std::string>& versions, const ChannelState& state);
 
+// Whether unsigned versions take up all the places that SelectNewVersions looks at.
+bool IsBlockedByUnsigned(const std::vector<std::string>& versions, const ChannelState& state);
+
 // Those whose evidence is still copied and evaluated: the ones on their way, the running one, and the one before it.
-std::vector<api::ReleasePtr> SelectActive(const std::vector<api::ReleasePtr>& newest_first);
+// Of those that wait, only the newest ten, and those that have an approval.
+std::vector<api::ReleasePtr> SelectActive(const std::vector<api::ReleasePtr>& newest_first,
+                                          const std::function<bool(const api::Release&)>& has_approval);
 
 // A valid object name: "web-2.4.1".
 std::string ReleaseName(const std::string& channel, const std::string& version);

@@ -16,7 +16,7 @@ namespace rempart::http {
 namespace {
 
 constexpr int kPatience = 10'000;  // ms
-constexpr int kLowPriorityThreads = 16;
+constexpr int kLowPriorityThreads = 16, kMaxDoublings = 12;
 constexpr std::int64_t kLowPriorityWork = 2'000'000;  // ns of CPU that a pool's threads have to do together
 
 #ifdef REMPART_SANITIZED
@@ -66,15 +66,17 @@ void WorkerPool::Forget(int fd) const { epoll_ctl(epoll_, EPOLL_CTL_DEL, fd, nul
 void WorkerPool::CheckProgress() {
   if (priority_ != Priority::kLow) return;
   const std::uint64_t served = served_;
-  blocked_ = std::exchange(served_before_, served) == served && waiting_ == 0;
-  if (blocked_) AddThread();
+  // Threads that got no CPU look the same, so the limit grows in steps.
+  const bool blocked = std::exchange(served_before_, served) == served && waiting_ == 0;
+  blocked_ = blocked ? std::min(blocked_ + 1, kMaxDoublings) : 0;
+  if (blocked) AddThread();
 }
 
 int WorkerPool::ThreadLimit() const {
-  if (priority_ == Priority::kNormal || blocked_) return std::numeric_limits<int>::max();
+  if (priority_ == Priority::kNormal) return std::numeric_limits<int>::max();
   static const int cpus = CountCpus();
   const std::int64_t by_cost = kLowPriorityWork / std::max<std::int64_t>(cost_, 1);
-  return std::max(cpus, static_cast<int>(std::min<std::int64_t>(by_cost, kLowPriorityThreads)));
+  return std::max(cpus, static_cast<int>(std::min<std::int64_t>(by_cost, kLowPriorityThreads))) * (1 << blocked_);
 }
 
 // std::thread cannot be told how large a stack to take.

@@ -41,8 +41,8 @@ class WorkerPool {
   // For a connection that moves to another pool.
   void Forget(int fd) const;
 
-  // Call it about once a second, from one thread. Where all threads were blocked since the last call, by a stalled disk
-  // for example, the limit of threads is lifted until requests finish again.
+  // Call it a few times a second, from one thread. Where all threads were blocked since the last call, by a stalled
+  // disk for example, the limit of threads is doubled until requests finish again.
   void CheckProgress();
 
  private:
@@ -54,9 +54,9 @@ class WorkerPool {
   const Serve serve_;
   const Priority priority_;
   const int epoll_;
-  const int end_;                 // an eventfd, readable once the end has come
-  std::atomic<int> waiting_ = 0;  // threads
-  std::atomic<bool> blocked_ = false;
+  const int end_;                       // an eventfd, readable once the end has come
+  std::atomic<int> waiting_ = 0;        // threads
+  std::atomic<int> blocked_ = 0;        // checks in a row
   std::atomic<std::int64_t> cost_ = 0;  // ns of CPU for a request, a moving average
   std::atomic<std::uint64_t> served_ = 0;
   std::uint64_t served_before_ = 0;  // of CheckProgress' caller

@@ -221,6 +221,19 @@ Result<CopyProgress> CopyImages(Source& source, Store& target, std::span<const I
 
 std::string PinTag(const std::string& digest) { return "rempart-" + digest.substr(digest.find(':') + 1); }
 
+Result<GraphNode> FilterLayers(const GraphNode& node, const std::function<bool(const Descriptor&)>& keep) {
+  if (node.parsed.has_foreign_layers) return Fail(Error::Invalid("it has foreign layers"));
+  if (std::ranges::all_of(node.parsed.entries, keep)) return node;
+  Json json = JsonOf(node.manifest), layers = Json::array();
+  for (std::size_t i = 0; i < node.parsed.entries.size(); ++i)
+    if (keep(node.parsed.entries[i])) layers.push_back(json["layers"][i]);
+  json["layers"] = std::move(layers);
+  Manifest manifest = MakeManifest(json, node.manifest.media_type);
+  auto parsed = ParseManifest(manifest);
+  if (!parsed) return Fail(std::move(parsed).error());
+  return GraphNode{node.role, std::move(manifest), *std::move(parsed), node.platform, node.tag};
+}
+
 Json DescribeManifest(const Manifest& manifest) {
   const Json json = JsonOf(manifest);
   Json entry = {{"mediaType", manifest.media_type}, {"digest", manifest.digest}, {"size", manifest.bytes.size()}};

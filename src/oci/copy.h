@@ -39,6 +39,9 @@ Result<CopyProgress> CopyImages(Source& source, Store& target, std::span<const I
 
 std::string PinTag(const std::string& digest);  // "rempart-<hex>"
 
+// The node under one of cosign's tags, with only the layers that `keep` accepts. It may then have none.
+Result<GraphNode> FilterLayers(const GraphNode& node, const std::function<bool(const Descriptor&)>& keep);
+
 // A manifest as an index lists it, with its artifactType and annotations.
 Json DescribeManifest(const Manifest& manifest);
 // The manifest of the graph's image itself.

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "src/base/json_members.h"
+#include "src/base/json_values.h"
 #include "src/base/printable.h"
 
 namespace rempart::oci {
@@ -15,6 +17,7 @@ namespace {
 
 using Role = GraphNode::Role;
 
+constexpr const char* kMalformed = "Malformed";  // Error::reason
 constexpr int kMaxGraphDepth = 4;
 constexpr int kMaxReferrerLevels = 2;  // an SBOM, and its signature
 constexpr const char* kDockerList = "application/vnd.docker.distribution.manifest.list.v2+json";
@@ -42,6 +45,11 @@ bool IsForeign(const Descriptor& layer) {
   return layer.media_type.contains(".foreign.") || layer.media_type.contains(".nondistributable.");
 }
 
+// A fall-back tag can still list what was deleted, and anybody who can push can attach something malformed.
+bool IsNoAttachment(const Error& error) {
+  return error.kind == ErrorKind::kNotFound || (error.kind == ErrorKind::kInvalid && error.reason == kMalformed);
+}
+
 class GraphReader {
  public:
   GraphReader(Registry& registry, ImageGraph& graph, const std::stop_token& stop)
@@ -51,9 +59,9 @@ class GraphReader {
     auto root = Fetch(graph_.digest, Role::kImage);
     if (!root) return Fail(std::move(root).error());
     if (auto added = Add(*std::move(root), 0); !added) return added;
-    std::vector<std::string> images;
+    std::set<std::string> images;
     for (const GraphNode& node : graph_.nodes)
-      if (node.role == Role::kImage) images.push_back(node.manifest.digest);
+      if (node.role == Role::kImage) images.insert(node.manifest.digest);
     for (const std::string& digest : images) {
       if (auto tagged = AddTagged(digest); !tagged) return tagged;
       if (auto referrers = AddReferrers(digest, 1); !referrers) return referrers;
@@ -64,15 +72,18 @@ class GraphReader {
  private:
   Result<GraphNode> Fetch(const std::string& reference, Role role) {
     auto manifest = registry_.GetManifest(graph_.repository, reference, stop_);
-    if (!manifest) return Fail(std::move(manifest).error());
-    manifest_bytes_ += manifest->bytes.size();
-    if (++fetched_ > kMaxGraphManifests || manifest_bytes_ > kMaxGraphBytes) {
+    if (manifest) graph_.manifest_bytes += manifest->bytes.size();
+    if (++fetched_ > kMaxGraphManifests || graph_.manifest_bytes > kMaxGraphBytes) {
       return Fail(
           Error::Invalid(fmt::format("the image and its attestations have more than {} manifests, or {} MiB of them",
                                      kMaxGraphManifests, kMaxGraphBytes >> 20U)));
     }
+    if (!manifest) return Fail(std::move(manifest).error());
     auto parsed = ParseManifest(*manifest);
-    if (!parsed) return Fail(std::move(parsed).error().While("the manifest " + manifest->digest));
+    if (!parsed) {
+      parsed.error().reason = kMalformed;
+      return Fail(std::move(parsed).error().While("the manifest " + manifest->digest));
+    }
     for (const Blob& blob : parsed->blobs) blob_bytes_ += blob.size;
     if (blob_bytes_ > kMaxImageBytes)
       return Fail(Error::Invalid(fmt::format("the image is larger than {} GiB", kMaxImageBytes >> 30U)));
@@ -82,13 +93,13 @@ class GraphReader {
 
   // NOLINTNEXTLINE(misc-no-recursion): at most kMaxGraphDepth deep
   Status Add(GraphNode node, int depth) {
-    seen_.insert(node.manifest.digest);
     if (node.parsed.is_index) {
       if (depth == kMaxGraphDepth) return Fail(Error::Invalid("the image's indexes are nested too deeply"));
       for (const Descriptor& entry : node.parsed.entries) {
-        if (seen_.contains(entry.blob.digest)) continue;
-        const bool attests = node.role == Role::kImage && entry.is_attestation;
-        auto child = Fetch(entry.blob.digest, attests ? Role::kAttestation : node.role);
+        // One manifest may be listed for several platforms, and must be evaluated as each of them.
+        const Role role = node.role == Role::kImage && entry.is_attestation ? Role::kAttestation : node.role;
+        if (!seen_.emplace(entry.blob.digest, role, entry.platform).second) continue;
+        auto child = Fetch(entry.blob.digest, role);
         if (!child) return Fail(std::move(child).error());
         child->platform = entry.platform;
         if (auto added = Add(*std::move(child), depth + 1); !added) return added;
@@ -102,7 +113,7 @@ class GraphReader {
     for (const char* suffix : {".sig", ".att", ".sbom"}) {
       const std::string tag = ReferrersTag(digest) + suffix;
       auto node = Fetch(tag, Role::kTagged);
-      if (!node && node.error().kind == ErrorKind::kNotFound) continue;
+      if (!node && IsNoAttachment(node.error())) continue;
       if (!node) return Fail(std::move(node).error());
       node->tag = tag;
       if (!node->parsed.is_index) graph_.nodes.push_back(*std::move(node));
@@ -115,12 +126,12 @@ class GraphReader {
     const auto referrers = registry_.Referrers(graph_.repository, digest, stop_);
     if (!referrers) return Fail(referrers.error());
     for (const std::string& referrer : *referrers) {
-      if (seen_.contains(referrer)) continue;
+      if (seen_.contains({referrer, Role::kReferrer, ""})) continue;
       auto node = Fetch(referrer, Role::kReferrer);
-      // A fall-back tag can still list what was deleted.
-      if (!node && node.error().kind == ErrorKind::kNotFound) continue;
+      if (!node && IsNoAttachment(node.error())) continue;
       if (!node) return Fail(std::move(node).error());
       if (node->parsed.subject != digest) continue;
+      seen_.emplace(referrer, Role::kReferrer, "");
       const bool is_signed = std::ranges::all_of(node->parsed.entries, [](const Descriptor& layer) {
         return layer.media_type.starts_with("application/vnd.dev.sigstore.bundle");
       });
@@ -134,14 +145,15 @@ class GraphReader {
   Registry& registry_;
   ImageGraph& graph_;
   const std::stop_token& stop_;
-  std::set<std::string> seen_;
-  std::size_t fetched_ = 0, manifest_bytes_ = 0;
+  std::set<std::tuple<std::string, Role, std::string>> seen_;  // with the platform
+  std::size_t fetched_ = 0;
   std::uint64_t blob_bytes_ = 0;
 };
 
 }  // namespace
 
 Result<ParsedManifest> ParseManifest(const Manifest& manifest) {
+  if (!HasAtMostValues(manifest.bytes, kMaxManifestValues)) return Fail(Error::Invalid("it has too many values"));
   // Of two members with one name, a container runtime might take the other.
   const auto json = ParseJson(manifest.bytes, {.max_bytes = kMaxManifest, .max_depth = 20, .unique_keys = true});
   if (!json) return Fail(json.error());
@@ -168,7 +180,10 @@ Result<ParsedManifest> ParseManifest(const Manifest& manifest) {
   for (const Json& entry : entries) {
     auto descriptor = ParseDescriptor(entry);
     if (!descriptor) return Fail(std::move(descriptor).error());
-    if (!parsed.is_index && IsForeign(*descriptor)) continue;
+    if (!parsed.is_index && IsForeign(*descriptor)) {
+      parsed.has_foreign_layers = true;
+      continue;
+    }
     if (!parsed.is_index) parsed.blobs.push_back(descriptor->blob);
     parsed.entries.push_back(*std::move(descriptor));
   }

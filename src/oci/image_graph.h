@@ -16,6 +16,7 @@ namespace rempart::oci {
 inline constexpr std::size_t kMaxGraphManifests = 5'000;
 inline constexpr std::size_t kMaxGraphBytes = 32 * 1024 * 1024;  // of its manifests together
 inline constexpr std::size_t kMaxManifestEntries = 1'000;        // layers of a manifest, or manifests of an index
+inline constexpr std::size_t kMaxManifestValues = 200'000;       // JSON values
 inline constexpr std::uint64_t kMaxBlobBytes = std::uint64_t{128} << 30U;
 inline constexpr std::uint64_t kMaxImageBytes = std::uint64_t{1} << 40U;  // of its blobs together
 
@@ -32,7 +33,8 @@ struct ParsedManifest {
   bool is_index = false;
   std::vector<Descriptor> entries;  // manifests of an index, or layers. Not those that stay at other URLs
   std::vector<Blob> blobs;          // config and layers
-  std::string subject;              // "" for none
+  bool has_foreign_layers = false;
+  std::string subject;  // "" for none
 };
 // Pure. Errors: kInvalid.
 Result<ParsedManifest> ParseManifest(const Manifest& manifest);
@@ -52,7 +54,8 @@ struct GraphNode {
 
 struct ImageGraph {
   std::string repository, digest;
-  std::vector<GraphNode> nodes;  // each after those that it needs
+  std::vector<GraphNode> nodes;  // each after those that it needs; one for each time that an index lists it
+  std::size_t manifest_bytes = 0;
 };
 
 // Only a 404 means that an image has no signatures. Errors: the registry's; kInvalid above the limits.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "src/base/json_members.h"
+#include "src/base/json_values.h"
 #include "src/crypto/digest.h"
 #include "src/http/origin.h"
 #include "src/oci/blob_transfer.h"
@@ -17,6 +18,7 @@ namespace rempart::oci {
 namespace {
 
 constexpr int kMaxPages = 20;
+constexpr std::size_t kMaxListValues = 200'000;
 constexpr int kMaxTagPages = 2'000;
 constexpr std::size_t kMaxTagPage = 16 * 1024 * 1024;  // distribution 2.8 sends all tags in one
 
@@ -89,11 +91,12 @@ class HttpRegistry final : public Store {
     for (int page = 0; !request.target.empty(); ++page) {
       auto reply = session_.Fetch(request, stop);
       if (!reply) return Fail(std::move(reply).error().While(doing));
-      const Json json = ParseJson(reply->body, {.max_bytes = kMaxTagPage}).value_or(Json());
+      const bool is_bounded = page < kMaxTagPages && HasAtMostValues(reply->body, kMaxTags);
+      const Json json = is_bounded ? ParseJson(reply->body, {.max_bytes = kMaxTagPage}).value_or(Json()) : Json();
       const Json* list = FindMember(json, "tags");
-      if (list == nullptr || !(list->is_array() || list->is_null()))
+      if (is_bounded && (list == nullptr || !(list->is_array() || list->is_null())))
         return Fail(Error::Invalid(doing + ": the answer is not a list of tags"));
-      if (page == kMaxTagPages || tags.size() + list->size() > kMaxTags)
+      if (list == nullptr || tags.size() + list->size() > kMaxTags)
         return Fail(
             Error::Invalid(fmt::format("{}: there are more than {} tags or {} pages", doing, kMaxTags, kMaxTagPages)));
       for (const Json& tag : *list)
@@ -178,6 +181,7 @@ class HttpRegistry final : public Store {
   }
 
   Status AddDigests(const std::string& index, std::vector<std::string>& found) const {
+    if (!HasAtMostValues(index, kMaxListValues)) return Fail(Error::Invalid("the list has too many values"));
     const auto json = ParseJson(index, {.max_bytes = kMaxManifest});
     if (!json) return Fail(Error(json.error()));
     const auto manifests = json->is_object() ? json->find("manifests") : json->end();

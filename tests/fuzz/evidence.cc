@@ -22,7 +22,7 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (!statement) return 0;
   for (const PackageChange& one : ComparePackages({}, content->packages).added) printable(one.name + one.after);
   VexIndex vex;
-  vex.Add(content->statements);
+  vex.Add(content->statements, WallTime::max());
   if (const VexStatement* found = vex.Find({.id = "CVE-1", .purl = "pkg:deb/a@1"}, {"acme/web", {"sha256:ab"}}))
     printable(found->status);
 

@@ -229,6 +229,52 @@ TEST_F(EvidenceTest, BuildKitsStatementsCountWhereTheIndexIsSigned) {
   EXPECT_EQ(Reason(), "Passed");
 }
 
+TEST_F(EvidenceTest, EachEntryOfAnIndexNeedsItsOwnReport) {
+  const Json plain = Entry("manifest", registry.things[image]);
+  Json hidden = plain, first = plain, second = Entry("manifest", Manifest({Entry("layer", "v3")}).dump());
+  hidden["platform"] = {{"os", "unknown"}, {"architecture", "unknown"}};
+  hidden["annotations"] = {{"vnd.docker.reference.type", "attestation-manifest"}};
+  first["platform"] = second["platform"] = {{"os", "linux"}, {"architecture", "amd64"}};
+  second["platform"]["variant"] = "v3";
+  image = registry.Add(Json{{"schemaVersion", 2}, {"manifests", {hidden, first, second}}}.dump());
+  Attest("vendor", "https://sigstore.dev/cosign/sign/v1", Json::object());
+  Json report = Grype("Low");
+  report["scanner"]["result"]["source"]["target"] = {{"os", "linux"}, {"architecture", "amd64"}};
+  Attest("scanner", kScan, report);
+  EXPECT_EQ(Reason(), "Missing") << "it could be of either";
+  Attest("scanner", kScan, report, second["digest"]);
+  EXPECT_EQ(Reason(), "Missing") << "the first is also listed as an attestation";
+  Attest("scanner", kScan, report, first["digest"]);
+  EXPECT_EQ(Reason(), "Passed");
+}
+
+TEST_F(EvidenceTest, VexFromTheFutureOrBesideAnUnreadableOneDismissesNothing) {
+  const Json product = {{"@id", "pkg:oci/web"}};
+  Attest("scanner", kScan, Grype("Critical"));
+  Attest("vendor", kVex, Vex(product, "not_affected", kNow + 24h));
+  EXPECT_EQ(Reason(), "Vulnerable");
+  Attest("vendor", kVex, Vex(product));
+  Attest("vendor", kVex, Json::object());
+  EXPECT_THAT(Checks().back().message, HasSubstr("in pad; VEX is ignored"));
+}
+
+TEST_F(EvidenceTest, JunkBesideARealSignatureNeitherBlocksNorIsPromoted) {
+  policy = {};
+  const Json real = Json::parse(registry.things[registry.referrers[image].front()])["layers"][0];
+  Json junk = Entry("application/vnd.dsse.envelope.v1+json", "smuggled"), short_one = junk;
+  short_one["size"] = 1;
+  Json manifest = Manifest({real, junk, short_one});
+  registry.Add(manifest.dump(), oci::ReferrersTag(image) + ".att");
+  manifest["subject"] = {{"digest", image}};
+  registry.referrers[image].push_back(registry.Add(manifest.dump()));
+  registry.referrers[image].push_back(registry.Add("no manifest"));
+  EXPECT_EQ(Reason(), "Passed");
+  const oci::ImageGraph promoted = SelectTrusted(reader->graph(), reader->evidence(), {});
+  EXPECT_EQ(promoted.nodes.size(), 3U) << "image, signature, and the tag with the real layer alone";
+  for (const oci::GraphNode& node : promoted.nodes)
+    EXPECT_FALSE(node.manifest.bytes.contains(MemberText(junk, "digest")));
+}
+
 TEST_F(EvidenceTest, ReadsAnSbomOf50Megabytes) {
   policy = {.needs_sbom = true};
   Json sbom = Sbom();

@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "operator/reception/airlock_slots.h"
 #include "operator/reception/version_range.h"
 
 namespace rempart::reception::selection_test {
@@ -83,7 +84,37 @@ TEST(SelectActive, StaysSmallAfterAYear) {
   std::vector<api::ReleasePtr> releases{MakeRelease("3.0.0", "Pending")};
   for (int day = 365; day > 0; --day)
     releases.push_back(MakeRelease("2.0." + std::to_string(day), day % 2 == 0 ? "Pending" : "RolledOut"));
-  EXPECT_THAT(SelectActive(releases), ElementsAre(releases[0], releases[1], releases[3]));
+  EXPECT_THAT(SelectActive(releases, [](const api::Release&) { return true; }),
+              ElementsAre(releases[0], releases[1], releases[3]));
+}
+
+// akuity/kargo#5342
+TEST(SelectActive, KeepsAnApprovedReleaseWhileNewerOnesArrive) {
+  std::vector<api::ReleasePtr> releases;
+  for (int hour = 24; hour > 0; --hour) releases.push_back(MakeRelease("2.0." + std::to_string(hour), "Pending"));
+  const auto active = SelectActive(releases, [](const api::Release& one) { return one.version == "2.0.1"; });
+  EXPECT_EQ(active.size(), 11U);
+  EXPECT_EQ(active.back(), releases.back());
+}
+
+TEST(IsBlockedByUnsigned, WhenTheNewestThreeAre) {
+  ChannelState state;
+  for (const char* version : {"9.0.2", "9.0.1", "9.0.0"}) {
+    EXPECT_FALSE(IsBlockedByUnsigned({"9.0.2", "9.0.1", "9.0.0", "2.0.0"}, state));
+    state.releases.push_back(
+        MakeRelease(version, "Pending", R"({"evaluation":{"checks":[{"name":"signature","result":"Failed"}]}})"));
+  }
+  EXPECT_TRUE(IsBlockedByUnsigned({"9.0.2", "9.0.1", "9.0.0", "2.0.0"}, state));
+}
+
+TEST(AirlockSlots, OneAirlockLeavesWorkersForOthers) {
+  AirlockSlots slots(2);
+  auto first = slots.TryTake("a");
+  const auto second = slots.TryTake("a");
+  EXPECT_TRUE(first && second && slots.TryTake("b"));
+  EXPECT_FALSE(slots.TryTake("a"));
+  first.reset();
+  EXPECT_TRUE(slots.TryTake("a"));
 }
 
 TEST(ReleaseName, IsAValidObjectName) {

@@ -101,7 +101,7 @@ def from_push_to_rollback(world):
     world.verify("web", platforms["amd64"], "verify-attestation", "--type", "spdxjson")
     world.verify("web", platforms["arm64"], "verify-attestation", "--type", "vuln", key="scanner")
     world.verify("web", second, "verify", "--new-bundle-format=false")
-    world.run("approver", "crane", "validate", "--remote", f"{world.region.host}/acme/web:2.4.0")
+    world.run("approver", "oras", "cp", f"{world.region.host}/acme/web:2.4.0", "--to-oci-layout", "pulled:whole")
     world.kill("evaluator")
     world.release("rollback", "web", "--to", "2.4.0")
     world.runs("web", first)

@@ -149,8 +149,9 @@ bool EvidenceReader::VerifyEnvelope(std::string bytes, Document& document, Conte
   }
   if (document.suppliers.empty() && document.scanners.empty() && document.vex_authors.empty()) return false;
   auto statement = ParseStatement(envelope->payload(), content);
-  if (statement) document.statement = *std::move(statement);
-  return statement.has_value();
+  if (!statement) return false;
+  document.statement = *std::move(statement);
+  return true;
 }
 
 LoadContent EvidenceReader::Loader(oci::Registry& registry, const std::stop_token& stop) {

@@ -33,7 +33,8 @@ ReceiverController::ReceiverController(const ReceptionDeps& deps)
   deps.stores.releases.AddListener([poll](const auto& before, const auto& after) {
     if (before && after) return;
     const api::Release& release = before ? *before : *after;
-    poll.After(std::chrono::seconds(1), {release.airlock, release.channel});
+    // A new one is usually the receiver's own, and then nothing is missing yet.
+    poll.After(std::chrono::seconds(before ? 1 : 15), {release.airlock, release.channel});
   });
 }
 

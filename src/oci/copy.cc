@@ -140,9 +140,24 @@ Json Missing(const Json& list, const Json& others) {
   return missing;
 }
 
-// Makes the manifest under `tag` list all that `ours` lists in `member`, and keeps what it lists already.
-Status MergeIntoTag(Store& target, const std::string& repository, const std::string& tag, const Manifest& ours,
-                    const char* member, const std::stop_token& stop) {
+// cosign refuses to add to a manifest whose config does not list exactly its layers.
+Status ReplaceConfig(Store& target, const std::string& repository, Json& manifest, const std::stop_token& stop) {
+  Json layers = Json::array();
+  for (const Json& layer : manifest["layers"]) layers.push_back(MemberText(layer, "digest"));
+  const Json json = {
+      {"architecture", ""}, {"os", ""}, {"rootfs", {{"type", "layers"}, {"diff_ids", std::move(layers)}}}};
+  const Manifest config = MakeManifest(json, "application/vnd.oci.image.config.v1+json");
+  manifest["config"] = {{"mediaType", config.media_type}, {"digest", config.digest}, {"size", config.bytes.size()}};
+  return target.PutBlob(
+      repository, {config.digest, config.bytes.size()}, [&]() -> Result<ReaderPtr> { return ReaderOf(config.bytes); },
+      stop);
+}
+
+// Makes the manifest under the node's tag list all that `node` lists, and keeps what it lists already.
+Status MergeIntoTag(Store& target, const std::string& repository, const GraphNode& node, const std::stop_token& stop) {
+  const std::string& tag = node.tag;
+  const Manifest& ours = node.manifest;
+  const char* const member = node.parsed.is_index ? "manifests" : "layers";
   const Json wanted = JsonOf(ours);
   for (int writes = 0;; ++writes) {
     const auto stored = target.GetManifest(repository, tag, stop);
@@ -155,7 +170,9 @@ Status MergeIntoTag(Store& target, const std::string& repository, const std::str
     const Json kept = Missing(ValueAt(wanted, {member}), theirs);
     Json merged = wanted;
     for (const Json& entry : kept) merged[member].push_back(entry);
-    Status put = target.PutManifest(repository, tag, kept.empty() ? ours : MakeManifest(merged, ours.media_type), stop);
+    const bool is_changed = node.is_filtered || !kept.empty();
+    Status put = is_changed && !node.parsed.is_index ? ReplaceConfig(target, repository, merged, stop) : Status();
+    if (put) put = target.PutManifest(repository, tag, is_changed ? MakeManifest(merged, ours.media_type) : ours, stop);
     if (!put) return put;
   }
 }
@@ -170,7 +187,9 @@ Status ListAsReferrers(Store& target, const std::string& repository, const std::
     if (std::ranges::count(*listed, referrer->digest) == 0) entries.push_back(DescribeManifest(*referrer));
   if (entries.empty()) return {};
   const Json index = {{"schemaVersion", 2}, {"mediaType", kIndexType}, {"manifests", std::move(entries)}};
-  return MergeIntoTag(target, repository, ReferrersTag(subject), MakeManifest(index, kIndexType), "manifests", stop);
+  return MergeIntoTag(
+      target, repository,
+      {.manifest = MakeManifest(index, kIndexType), .parsed = {.is_index = true}, .tag = ReferrersTag(subject)}, stop);
 }
 
 std::string ReferenceOf(const GraphNode& node, const CopyOptions& options) {
@@ -187,7 +206,7 @@ Status PushManifests(Store& target, const ImageCopy& image, const std::set<const
     if (present.contains(&node)) continue;
     Status pushed = node.tag.empty()
                         ? target.PutManifest(image.repository, ReferenceOf(node, options), node.manifest, stop)
-                        : MergeIntoTag(target, image.repository, node.tag, node.manifest, "layers", stop);
+                        : MergeIntoTag(target, image.repository, node, stop);
     if (!pushed) return pushed;
   }
   for (const auto& [subject, manifests] : referrers)
@@ -231,7 +250,7 @@ Result<GraphNode> FilterLayers(const GraphNode& node, const std::function<bool(c
   Manifest manifest = MakeManifest(json, node.manifest.media_type);
   auto parsed = ParseManifest(manifest);
   if (!parsed) return Fail(std::move(parsed).error());
-  return GraphNode{node.role, std::move(manifest), *std::move(parsed), node.platform, node.tag};
+  return GraphNode{node.role, std::move(manifest), *std::move(parsed), node.platform, node.tag, true};
 }
 
 Json DescribeManifest(const Manifest& manifest) {

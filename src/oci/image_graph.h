@@ -50,6 +50,7 @@ struct GraphNode {
   Manifest manifest;
   ParsedManifest parsed;
   std::string platform, tag;
+  bool is_filtered = false;  // it lacks layers that its config lists
 };
 
 struct ImageGraph {

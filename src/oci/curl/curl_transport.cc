@@ -20,7 +20,9 @@ namespace {
 
 constexpr std::size_t kMaxHeaderBytes = 256 * 1024;
 constexpr std::size_t kMaxIdleSessions = 16;
-constexpr long kCurlBuffer = 256 * 1024;
+constexpr long kCurlBuffer = 128 * 1024;
+// libcurl reads on for as long as the socket has data, so it is paused here until the reader has caught up.
+constexpr std::size_t kMaxUnread = 512 * 1024;
 constexpr long kStalledBytesPerSecond = 64;
 constexpr std::uint64_t kSlowestBytesPerSecond = 32 * 1024;  // on average over a transfer
 constexpr int kPollMs = 100;                                 // also how soon a stop is noticed
@@ -152,6 +154,9 @@ class CurlTransfer final : public Reader {
     if (taken_ < received_.size()) return {};
     received_.clear();
     taken_ = 0;
+    if (std::exchange(paused_, false) && !result_) {
+      if (const CURLcode code = curl_easy_pause(session_->easy.get(), CURLPAUSE_CONT); code != CURLE_OK) result_ = code;
+    }
     CURLM* const multi = session_->multi.get();
     while (!result_) {
       if (stop_.stop_requested()) return Fail(Error::Cancelled("stopping"));
@@ -161,6 +166,7 @@ class CurlTransfer final : public Reader {
       if (!received_.empty()) return {};
       if (!result_) curl_multi_poll(multi, nullptr, 0, kPollMs, nullptr);
     }
+    if (!received_.empty()) return {};
     if (upload_error_) return Fail(*upload_error_);
     if (*result_ == CURLE_OK) return {};
     Error error =
@@ -187,7 +193,10 @@ class CurlTransfer final : public Reader {
   }
 
   static std::size_t OnBody(char* data, std::size_t /*one*/, std::size_t size, void* user) {
-    static_cast<CurlTransfer*>(user)->received_.append(data, size);
+    auto& self = *static_cast<CurlTransfer*>(user);
+    self.paused_ = self.received_.size() + size > kMaxUnread;
+    if (self.paused_) return CURL_WRITEFUNC_PAUSE;
+    self.received_.append(data, size);
     return size;
   }
 
@@ -205,13 +214,13 @@ class CurlTransfer final : public Reader {
   const std::stop_token stop_;
   std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> request_headers_{nullptr, curl_slist_free_all};
   std::array<char, CURL_ERROR_SIZE> why_{};
-  bool added_ = false;
+  bool added_ = false, paused_ = false;
   std::optional<CURLcode> result_;
   Reader* upload_ = nullptr;
   std::optional<Error> upload_error_;
   http::Headers headers_;
   std::size_t header_bytes_ = 0;
-  std::string received_;  // what one call of curl_multi_perform brought
+  std::string received_;
   std::size_t taken_ = 0;
 };
 

@@ -278,7 +278,8 @@ TEST_F(EvidenceTest, JunkBesideARealSignatureNeitherBlocksNorIsPromoted) {
 TEST_F(EvidenceTest, ReadsAnSbomOf50Megabytes) {
   policy = {.needs_sbom = true};
   Json sbom = Sbom();
-  sbom["comment"] = std::string(50'000'000, 'x');
+  for (int i = 0; i < 10'000; ++i)
+    sbom["packages"].push_back({{"name", std::to_string(i)}, {"comment", std::string(5'000, 'x')}});
   Attest("vendor", kSpdx, sbom);
   EXPECT_EQ(Reason(), "Passed");
 }

@@ -323,6 +323,8 @@ def images_of_manifests(world):
     assert world.run("admin", "kubectl-rempart", "images", "list", stdin=rendered) == f"{source}:1.0"
     copy = ["kubectl-rempart", "images", "copy", "--ca-file", "tls.pem", "--write-lock", "lock.yaml"]
     has(world.run("admin", *copy, stdin=rendered.replace(":1.0", ":9.9"), fails=True), "No lock file was written")
+    in_house = rendered.replace(world.supplier.host, world.region.host)
+    has(world.run("admin", *copy, stdin=f"{rendered}\n{in_house}", fails=True), "would both become", f"--mirror {world.supplier.host}=")
     has(world.run("admin", *copy, stdin=rendered, merged=True), "[1/1]", "wrote lock.yaml")
     has(world.run("admin", *copy, stdin=rendered, merged=True), "0.0 MB copied")
     world.verify("shop", digest)

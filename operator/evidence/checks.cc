@@ -217,6 +217,9 @@ class Checker {
           fmt::format("its report{} of {} is older than {}: scan it again", ForPlatform(platform),
                       FormatTime(time_of(newest)), FormatDuration(policy.max_age)));
     }
+    if (check.verdict == Verdict::kPassed && unusable != nullptr && time_of(unusable) == WallTime())
+      check.message =
+          fmt::format("; the report {} is ignored: {}", unusable->digest, WhyUnusable(unusable->statement, platform));
     std::vector<const Document*> reports;
     reports.reserve(latest.size());
     for (const auto& [scanner, report] : latest) reports.push_back(report);
@@ -235,7 +238,7 @@ class Checker {
     }
     if (bytes > kMaxVexBytes) why = fmt::format("the documents are above {} MiB", kMaxVexBytes >> 20U);
     if (why.empty()) return documents;
-    check.message = "; VEX is ignored, because " + why;
+    check.message += "; VEX is ignored, because " + why;
     return {};
   }
 

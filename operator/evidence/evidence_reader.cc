@@ -92,11 +92,6 @@ Status EvidenceReader::ReadLayers(oci::Registry& registry, bool in_index, Known&
         return Fail(Error::Invalid(fmt::format("the image has more than {} attestations: delete some", kMaxDocuments)));
       const auto before = known_.find(key);
       auto read = before == known_.end() ? ReadLayer(registry, layer, stop) : before->second;
-      // Its descriptor has a wrong size, or the blob is damaged. It may be repaired, so this is not remembered.
-      if (!read && read.error().kind == ErrorKind::kInvalid) {
-        ++evidence_.ignored;
-        continue;
-      }
       if (!read) return Fail(std::move(read).error());
       std::optional<Document>& document = known[key] = *std::move(read);
       if (!document) {
@@ -114,7 +109,8 @@ Status EvidenceReader::ReadLayers(oci::Registry& registry, bool in_index, Known&
 Result<std::optional<Document>> EvidenceReader::ReadLayer(oci::Registry& registry, const oci::Descriptor& layer,
                                                           const std::stop_token& stop) {
   if (layer.blob.size > kMaxDocumentBytes) return std::nullopt;
-  auto bytes = registry.GetBlob(image_.repository, layer.blob.digest, layer.blob.size, stop);
+  // Not bounded by the descriptor: one with a wrong size is ignored, but a damaged blob may be the newest report.
+  auto bytes = registry.GetBlob(image_.repository, layer.blob.digest, kMaxDocumentBytes, stop);
   if (!bytes) return Fail(std::move(bytes).error());
   if (bytes->size() != layer.blob.size) return std::nullopt;
   Document document{

@@ -17,7 +17,8 @@ namespace {
 
 using Role = GraphNode::Role;
 
-constexpr const char* kMalformed = "Malformed";  // Error::reason
+// Values of Error::reason. A manifest above a limit may hold real attestations, so it is never passed over.
+constexpr const char *kMalformed = "Malformed", *kAboveLimit = "AboveLimit";
 constexpr int kMaxGraphDepth = 4;
 constexpr int kMaxReferrerLevels = 2;  // an SBOM, and its signature
 constexpr const char* kDockerList = "application/vnd.docker.distribution.manifest.list.v2+json";
@@ -81,7 +82,7 @@ class GraphReader {
     if (!manifest) return Fail(std::move(manifest).error());
     auto parsed = ParseManifest(*manifest);
     if (!parsed) {
-      parsed.error().reason = kMalformed;
+      if (parsed.error().reason != kAboveLimit) parsed.error().reason = kMalformed;
       return Fail(std::move(parsed).error().While("the manifest " + manifest->digest));
     }
     for (const Blob& blob : parsed->blobs) blob_bytes_ += blob.size;
@@ -153,7 +154,8 @@ class GraphReader {
 }  // namespace
 
 Result<ParsedManifest> ParseManifest(const Manifest& manifest) {
-  if (!HasAtMostValues(manifest.bytes, kMaxManifestValues)) return Fail(Error::Invalid("it has too many values"));
+  if (!HasAtMostValues(manifest.bytes, kMaxManifestValues))
+    return Fail({ErrorKind::kInvalid, "it has too many values", kAboveLimit});
   // Of two members with one name, a container runtime might take the other.
   const auto json = ParseJson(manifest.bytes, {.max_bytes = kMaxManifest, .max_depth = 20, .unique_keys = true});
   if (!json) return Fail(json.error());
@@ -171,7 +173,7 @@ Result<ParsedManifest> ParseManifest(const Manifest& manifest) {
     return Fail(Error::Invalid("its mediaType does not fit its content: " + Printable(parsed.media_type, 100)));
   const Json& entries = parsed.is_index ? manifests : layers;
   if (entries.size() > kMaxManifestEntries)
-    return Fail(Error::Invalid(fmt::format("it has more than {} entries", kMaxManifestEntries)));
+    return Fail({ErrorKind::kInvalid, fmt::format("it has more than {} entries", kMaxManifestEntries), kAboveLimit});
   if (!parsed.is_index) {
     auto descriptor = ParseDescriptor(config);
     if (!descriptor) return Fail(std::move(descriptor).error());

@@ -49,7 +49,7 @@ rempart-operator
 {{- define "rempart.clusterEgress" -}}
 {{- $server := (.Values.networkPolicy).apiServer | default dict -}}
 {{- if not $server.cidrs -}}
-{{- fail "networkPolicy.apiServer.cidrs: required with networkPolicy.enabled or keys.networkPolicy.enabled, or the pods cannot reach the API server" -}}
+{{- fail "networkPolicy.apiServer.cidrs: required with networkPolicy.enabled, keys.networkPolicy.enabled or an egress under airlock, or the pods cannot reach the API server" -}}
 {{- end -}}
 - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
 - to:

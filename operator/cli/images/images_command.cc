@@ -142,12 +142,13 @@ Result<std::vector<ImageJob>> PlanImageJobs(const ImageUsers& images, const api:
   std::map<std::string, std::string> source_of;  // by target repository
   for (const auto& [image, users] : images) {
     const ImageJob& job = jobs.emplace_back(image, ParseImage(image), ParseImage(book.Of(image, rules).reference));
-    if (job.from.Path() == job.to.Path()) continue;
+    // One that is in the target already counts too: its tags must not be overwritten.
     const std::string& other = source_of.try_emplace(job.to.Path(), job.from.Path()).first->second;
     if (other != job.from.Path())
-      return Fail(
-          Error::Invalid(fmt::format("{} and {} would both become {}: separate them with --mirror {}={}/other", other,
-                                     job.from.Path(), job.to.Path(), job.from.registry, rules.registries.front())));
+      return Fail(Error::Invalid(
+          fmt::format("{} and {} would both become {}: separate them with --mirror {}={}/other", other, job.from.Path(),
+                      job.to.Path(), job.from.Path() == job.to.Path() ? ParseImage(other).registry : job.from.registry,
+                      rules.registries.front())));
   }
   return jobs;
 }

@@ -151,6 +151,14 @@ TEST_F(EvidenceTest, NoMissingOrUnreadableReportPasses) {
   }
 }
 
+TEST_F(EvidenceTest, AnOlderReportDoesNotHideADamagedOrUndatedOne) {
+  Attest("scanner", kScan, Grype("Low", kNow - 1h));
+  Attest("scanner", kScan, Grype("Critical", kNow + 1h));
+  EXPECT_THAT(Checks().back().message, HasSubstr("is ignored: its scan time is in the future"));
+  registry.failing[Attest("scanner", kScan, Grype("Critical"))] = Error::Invalid("it has another digest");
+  EXPECT_FALSE(reader->Read(registry, {}));
+}
+
 TEST_F(EvidenceTest, OnlyTheScannersReportOfThisImageCounts) {
   Attest("vendor", kScan, Grype("Low"));
   Attest("stranger", kScan, Grype("Low"));

@@ -9,20 +9,17 @@
 #include "src/base/json.h"
 #include "src/crypto/base64.h"
 #include "src/crypto/dsse.h"
+#include "src/oci/image_graph.h"
 
 namespace rempart::airlock {
 namespace {
 
-constexpr std::string_view kSimpleSigning = "application/vnd.dev.cosign.simplesigning.v1+json";
-constexpr std::string_view kBundle = "application/vnd.dev.sigstore.bundle.v0.3+json";
 constexpr const char* kSignatureAnnotation = "dev.cosignproject.cosign/signature";
 constexpr std::string_view kSimpleType = "cosign container image signature";
 constexpr std::string_view kSignPredicate = "https://sigstore.dev/cosign/sign/v1";
 constexpr std::string_view kStatementPayload = "application/vnd.in-toto+json";
 constexpr std::array<std::string_view, 2> kStatementTypes = {"https://in-toto.io/Statement/v1",
                                                              "https://in-toto.io/Statement/v0.1"};
-// A signature of either format has some hundred bytes. What is larger is an attestation: an SBOM has megabytes.
-constexpr std::size_t kMaxLayer = 256 * 1024;
 constexpr std::size_t kMaxLayers = 1'000;  // in all, as many as cosign takes of one manifest
 constexpr std::size_t kMaxSubjects = 1'024;
 constexpr int kMaxUnanswered = 3;  // requests for one image; each may have cost a whole timeout
@@ -45,8 +42,7 @@ class SignatureCollector {
       : registry_(registry), repository_(std::move(repository)), stop_(std::move(stop)) {}
 
   void ReadTag(const std::string& digest) {
-    const auto manifest =
-        registry_.GetManifest(repository_, "sha256-" + digest.substr(digest.find(':') + 1) + ".sig", stop_);
+    const auto manifest = registry_.GetManifest(repository_, oci::ReferrersTag(digest) + ".sig", stop_);
     if (manifest)
       ReadLayers(manifest->bytes, "");
     else if (manifest.error().kind != ErrorKind::kNotFound)
@@ -84,13 +80,14 @@ class SignatureCollector {
   void ReadLayer(const Json& layer) {
     const std::string type = TextOf(Member(&layer, "mediaType")), digest = TextOf(Member(&layer, "digest"));
     const Json* size = Member(&layer, "size");
-    const bool small = size != nullptr && size->is_number_unsigned() && size->get<std::uint64_t>() <= kMaxLayer;
-    if ((type != kSimpleSigning && type != kBundle) || !small || !oci::IsDigest(digest)) return;
+    const bool small =
+        size != nullptr && size->is_number_unsigned() && size->get<std::uint64_t>() <= kMaxSignatureBytes;
+    if ((type != kSimpleSigningType && type != kBundleType) || !small || !oci::IsDigest(digest)) return;
     if (++layers_read_ > kMaxLayers) {
       stopped_ = true;
       return RecordFailure(Error::Invalid("the image has more than 1000 signatures in the registry: take some away"));
     }
-    auto bytes = registry_.GetBlob(repository_, digest, kMaxLayer, stop_);
+    auto bytes = registry_.GetBlob(repository_, digest, kMaxSignatureBytes, stop_);
     if (!bytes) return RecordFailure(bytes.error());
     found_.layers.push_back(
         {type, *std::move(bytes), TextOf(Member(Member(&layer, "annotations"), kSignatureAnnotation))});
@@ -118,7 +115,7 @@ struct Signed {
 };
 
 std::optional<Signed> ReadSimpleSigning(const SignatureLayer& layer, std::string_view digest) {
-  const auto payload = ParseJson(layer.bytes, {.max_bytes = kMaxLayer, .unique_keys = true});
+  const auto payload = ParseJson(layer.bytes, {.max_bytes = kMaxSignatureBytes, .unique_keys = true});
   const auto signature = crypto::DecodeBase64(layer.signature);
   if (!payload || !signature) return std::nullopt;
   const Json* critical = Member(&*payload, "critical");
@@ -139,7 +136,7 @@ bool SpeaksOf(const Json& statement, std::string_view digest) {
 }
 
 std::optional<Signed> ReadBundle(const SignatureLayer& layer, std::string_view digest) {
-  const auto bundle = ParseJson(layer.bytes, {.max_bytes = kMaxLayer, .unique_keys = true});
+  const auto bundle = ParseJson(layer.bytes, {.max_bytes = kMaxSignatureBytes, .unique_keys = true});
   const Json* envelope = bundle ? Member(&*bundle, "dsseEnvelope", "dsse_envelope") : nullptr;
   const Json* signatures = Member(envelope, "signatures");
   if (signatures == nullptr || !signatures->is_array() || signatures->size() != 1) return std::nullopt;
@@ -147,7 +144,7 @@ std::optional<Signed> ReadBundle(const SignatureLayer& layer, std::string_view d
   const auto payload = crypto::DecodeBase64(TextOf(Member(envelope, "payload")));
   const auto signature = crypto::DecodeBase64(TextOf(Member(&signatures->front(), "sig")));
   if (type != kStatementPayload || !payload || !signature) return std::nullopt;
-  const auto statement = ParseJson(*payload, {.max_bytes = kMaxLayer, .unique_keys = true});
+  const auto statement = ParseJson(*payload, {.max_bytes = kMaxSignatureBytes, .unique_keys = true});
   if (!statement || !SpeaksOf(*statement, digest)) return std::nullopt;
   return Signed{crypto::PreAuthEncoding(type, *payload), *signature};
 }
@@ -166,7 +163,7 @@ std::vector<std::string> SignatoriesOf(std::span<const SignatureLayer> layers, s
                                        std::span<const api::Signatory> signatories) {
   std::vector<bool> signed_by(signatories.size());
   for (const SignatureLayer& layer : layers) {
-    const auto read = layer.media_type == kBundle ? ReadBundle(layer, digest) : ReadSimpleSigning(layer, digest);
+    const auto read = layer.media_type == kBundleType ? ReadBundle(layer, digest) : ReadSimpleSigning(layer, digest);
     if (!read) continue;
     for (std::size_t i = 0; i < signatories.size(); ++i)
       signed_by[i] = signed_by[i] || signatories[i].key.Verify(read->message, read->signature);

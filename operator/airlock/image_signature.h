@@ -6,6 +6,7 @@
 // nor which of the products it is: hence versions only grow, and keys are tied to repositories.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <span>
 #include <stop_token>
@@ -18,6 +19,11 @@
 #include "src/oci/registry.h"
 
 namespace rempart::airlock {
+
+inline constexpr std::string_view kSimpleSigningType = "application/vnd.dev.cosign.simplesigning.v1+json";
+inline constexpr std::string_view kBundleType = "application/vnd.dev.sigstore.bundle.v0.3+json";
+// A signature of either format has some hundred bytes. What is larger is an attestation: an SBOM has megabytes.
+inline constexpr std::size_t kMaxSignatureBytes = 256 * 1024;
 
 // What may be a signature of an image; found in its registry, proven by nobody yet.
 struct SignatureLayer {

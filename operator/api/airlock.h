@@ -114,7 +114,7 @@ struct Airlock {
   std::optional<Reception> reception;            // set if there is a spec.quarantine
   std::map<std::string, ChannelReport> reports;  // status.reception, by channel
   // SHA-256 in hex of all that an approver relies on: the whole spec, but for notify, retention and source. An approval
-  // names it, so that a change of the rules asks anew.
+  // names it, so that a change of the rules needs new approvals.
   std::string rules_digest;
   std::string invalid;      // as in SovereignRegion; such an airlock lets nothing new in
   std::string status_json;  // status as it stands, compact; "" for none

@@ -67,7 +67,6 @@ inline constexpr const char* kTagMoved = "TagMoved";
 
 struct ReceptionProblem {
   std::string version, reason, message;
-  bool operator==(const ReceptionProblem&) const = default;
 };
 
 // What the receiver says of a channel. It can stop a release, and never helps one.

@@ -13,7 +13,7 @@
 #include "src/base/read_file.h"
 #include "src/crypto/key_file.h"
 #include "src/kube/decode.h"
-#include "src/manifest/manifests.h"
+#include "src/manifest/for_each_object.h"
 
 namespace rempart::cli {
 namespace {
@@ -152,7 +152,6 @@ CLI::App* AddAttestCommand(CLI::App& app, AttestArguments& arguments) {
 
 Result<AttestSubject> ReadSubject(std::string content, const std::string& file, const std::string& node,
                                   const std::string& name) {
-  manifest::NormalizeText(content);
   AttestSubject subject;
   std::optional<Error> failed;
   bool found = false;
@@ -174,18 +173,12 @@ Result<AttestSubject> ReadSubject(std::string content, const std::string& file, 
     }
     return {};
   };
-  for (const manifest::DocumentText& document : manifest::SplitDocuments(content)) {
-    manifest::Manifests manifests = manifest::ReadDocument(document);
-    if (!manifests.problems.empty()) {
-      const auto& problem = manifests.problems.front();
-      return Fail(Error::Invalid(fmt::format("{}:{}: {}", file, problem.line, problem.message)));
-    }
-    for (const manifest::Manifest& manifest : manifests.objects) {
-      const int line = manifest.LineOf("");
-      if (auto taken = take(manifest.object); !taken)
-        return Fail(std::move(taken.error()).While(fmt::format("{}:{}", file, line)));
-    }
-  }
+  const Status read = manifest::ForEachObject(std::move(content), file, [&](manifest::Manifest& manifest) -> Status {
+    if (auto taken = take(manifest.object); !taken)
+      return Fail(std::move(taken.error()).While(fmt::format("{}:{}", file, manifest.LineOf(""))));
+    return {};
+  });
+  if (!read) return Fail(read.error());
   if (!found) {
     return Fail(Error::Invalid(
         fmt::format("{}: Node {} is not in it: kubectl get node/{} -o yaml gives it", file, node, node)));

@@ -9,7 +9,7 @@
 #include "operator/api/names.h"
 #include "operator/cli/region_schema.h"
 #include "src/kube/decode.h"
-#include "src/manifest/manifests.h"
+#include "src/manifest/for_each_object.h"
 
 namespace rempart::cli {
 namespace {
@@ -51,30 +51,24 @@ Result<T> ReadOne(manifest::Manifest manifest, const std::string& file, const ku
 }  // namespace
 
 Result<RegionFile> ReadRegion(std::string content, const std::string& file) {
-  manifest::NormalizeText(content);
   std::optional<manifest::Manifest> found;
   std::vector<api::HostingProfile> profiles;
   std::vector<Json> classes;
-  for (const manifest::DocumentText& document : manifest::SplitDocuments(content)) {
-    manifest::Manifests manifests = manifest::ReadDocument(document);
-    if (!manifests.problems.empty()) {
-      const auto& problem = manifests.problems.front();
-      return Fail(Error::Invalid(fmt::format("{}:{}: {}", file, problem.line, problem.message)));
+  const Status read = manifest::ForEachObject(std::move(content), file, [&](manifest::Manifest& manifest) -> Status {
+    if (IsA(api::kProfiles, manifest.object)) {
+      auto profile = ReadOne(std::move(manifest), file, api::kProfiles, ProfileSchema(), api::DecodeHostingProfile);
+      if (!profile) return Fail(std::move(profile.error()));
+      profiles.push_back(*std::move(profile));
+      return {};
     }
-    for (manifest::Manifest& manifest : manifests.objects) {
-      if (IsA(api::kProfiles, manifest.object)) {
-        auto profile = ReadOne(std::move(manifest), file, api::kProfiles, ProfileSchema(), api::DecodeHostingProfile);
-        if (!profile) return Fail(std::move(profile.error()));
-        profiles.push_back(*std::move(profile));
-        continue;
-      }
-      if (const Json& kind = manifest.object["kind"]; kind == "StorageClass" || kind == "IngressClass")
-        classes.push_back(manifest.object);
-      if (!IsA(api::kRegions, manifest.object)) continue;
-      if (found) return Fail(Error::Invalid(file + ": more than one SovereignRegion: put each into a file of its own"));
-      found = std::move(manifest);
-    }
-  }
+    if (const Json& kind = manifest.object["kind"]; kind == "StorageClass" || kind == "IngressClass")
+      classes.push_back(manifest.object);
+    if (!IsA(api::kRegions, manifest.object)) return {};
+    if (found) return Fail(Error::Invalid(file + ": more than one SovereignRegion: put each into a file of its own"));
+    found = std::move(manifest);
+    return {};
+  });
+  if (!read) return Fail(read.error());
   if (!found) return Fail(Error::Invalid(file + ": no SovereignRegion in it"));
   const bool states_pod_security = found->object.contains("/spec/podSecurity"_json_pointer);
   auto region = ReadOne(*std::move(found), file, api::kRegions, RegionSchema(), api::DecodeSovereignRegion);

@@ -18,7 +18,7 @@
 #include "src/base/printable.h"
 #include "src/base/read_file.h"
 #include "src/kube/decode.h"
-#include "src/manifest/manifests.h"
+#include "src/manifest/for_each_object.h"
 
 namespace rempart::cli {
 namespace {
@@ -110,24 +110,18 @@ Status Take(const Json& object, Result<T> (*decode)(kube::View), std::vector<T>&
 }
 
 Result<ReleaseObjects> ReadReleaseObjects(std::string content, const std::string& file) {
-  manifest::NormalizeText(content);
   ReleaseObjects read;
-  for (const manifest::DocumentText& document : manifest::SplitDocuments(content)) {
-    manifest::Manifests manifests = manifest::ReadDocument(document);
-    if (!manifests.problems.empty()) {
-      const auto& problem = manifests.problems.front();
-      return Fail(Error::Invalid(fmt::format("{}:{}: {}", file, problem.line, problem.message)));
-    }
-    for (const manifest::Manifest& manifest : manifests.objects) {
-      const Json& object = manifest.object;
-      const std::string kind = TextAtPointer(object, "/kind"), own = TextAtPointer(object, "/metadata/name");
-      Status taken;
-      if (kind == api::kReleases.kind) taken = Take(object, api::DecodeRelease, read.releases);
-      if (kind == api::kAirlocks.kind) taken = Take(object, api::DecodeAirlock, read.airlocks);
-      if (kind == api::kNamespaces.kind && own == "kube-system") read.cluster = TextAtPointer(object, "/metadata/uid");
-      if (!taken) return Fail(std::move(taken).error().While(fmt::format("{}:{}", file, manifest.LineOf(""))));
-    }
-  }
+  const Status all = manifest::ForEachObject(std::move(content), file, [&](manifest::Manifest& manifest) -> Status {
+    const Json& object = manifest.object;
+    const std::string kind = TextAtPointer(object, "/kind"), own = TextAtPointer(object, "/metadata/name");
+    Status taken;
+    if (kind == api::kReleases.kind) taken = Take(object, api::DecodeRelease, read.releases);
+    if (kind == api::kAirlocks.kind) taken = Take(object, api::DecodeAirlock, read.airlocks);
+    if (kind == api::kNamespaces.kind && own == "kube-system") read.cluster = TextAtPointer(object, "/metadata/uid");
+    if (!taken) return Fail(std::move(taken).error().While(fmt::format("{}:{}", file, manifest.LineOf(""))));
+    return {};
+  });
+  if (!all) return Fail(all.error());
   return read;
 }
 

@@ -274,8 +274,8 @@ class Checker {
     return {finding, terms_.accepted.contains(finding.id) ? State::kAccepted : State::kBlocking, ""};
   }
 
-  static Check Summarize(Check& check, const std::vector<RatedFinding>& findings,
-                         const api::VulnerabilityPolicy& policy) {
+  static void Summarize(Check& check, const std::vector<RatedFinding>& findings,
+                        const api::VulnerabilityPolicy& policy) {
     const auto count = [&](State state) { return std::ranges::count(findings, state, &RatedFinding::state); };
     std::vector<std::string> named;
     for (const RatedFinding& one : findings)
@@ -284,15 +284,15 @@ class Checker {
             fmt::format("{} ({}) in {}", one.finding.id, ToString(one.finding.severity), one.finding.package));
     if (!named.empty()) {
       const auto more = count(State::kBlocking) - std::ssize(named);
-      return Not(check, Verdict::kFailed, kVulnerable,
-                 fmt::format("above {}: {}{}", ToString(policy.max_severity), fmt::join(named, ", "),
-                             more > 0 ? fmt::format(" and {} more", more) : ""));
+      Not(check, Verdict::kFailed, kVulnerable,
+          fmt::format("above {}: {}{}", ToString(policy.max_severity), fmt::join(named, ", "),
+                      more > 0 ? fmt::format(" and {} more", more) : ""));
+      return;
     }
     check.message = fmt::format("nothing above {}", ToString(policy.max_severity));
     if (count(State::kDismissed) > 0) check.message += fmt::format("; {} dismissed by VEX", count(State::kDismissed));
     if (count(State::kAccepted) > 0)
       check.message += fmt::format("; {} accepted by approvers", count(State::kAccepted));
-    return check;
   }
 
   const ImageEvidence& evidence_;

@@ -14,17 +14,15 @@ namespace {
 
 using Role = oci::GraphNode::Role;
 
-constexpr std::string_view kSimpleSigningType = "application/vnd.dev.cosign.simplesigning.v1+json";
-constexpr std::string_view kBundleType = "application/vnd.dev.sigstore.bundle.v0.3+json";
 constexpr std::string_view kEnvelopeType = "application/vnd.dsse.envelope.v1+json";
 constexpr std::string_view kPlainStatementType = "application/vnd.in-toto+json";
-constexpr std::size_t kMaxSignatureBytes = 256 * 1024;
 constexpr std::size_t kMaxDocuments = 5'000;              // of one image
 constexpr std::size_t kMaxAttachmentConfig = 512 * 1024;  // cosign lists each layer there
 constexpr std::size_t kLargeDocument = 4 * 1024 * 1024;
 
 bool IsSignedType(const oci::Descriptor& layer) {
-  return layer.media_type == kSimpleSigningType || layer.media_type == kBundleType || layer.media_type == kEnvelopeType;
+  return layer.media_type == airlock::kSimpleSigningType || layer.media_type == airlock::kBundleType ||
+         layer.media_type == kEnvelopeType;
 }
 
 // Parsing takes several times a document's size, so the process parses one large document at a time.
@@ -115,8 +113,8 @@ Result<std::optional<Document>> EvidenceReader::ReadLayer(oci::Registry& registr
   if (bytes->size() != layer.blob.size) return std::nullopt;
   Document document{
       .digest = layer.blob.digest, .size = layer.blob.size, .enveloped = layer.media_type != kPlainStatementType};
-  if (bytes->size() <= kMaxSignatureBytes &&
-      (layer.media_type == kSimpleSigningType || layer.media_type == kBundleType)) {
+  if (bytes->size() <= airlock::kMaxSignatureBytes &&
+      (layer.media_type == airlock::kSimpleSigningType || layer.media_type == airlock::kBundleType)) {
     const airlock::SignatureLayer signature{layer.media_type, *bytes, layer.signature};
     document.suppliers = airlock::SignatoriesOf({&signature, 1}, image_.digest, signatories_);
     document.statement = {.kind = Kind::kSignature, .subjects = {image_.digest}};

@@ -15,7 +15,7 @@
 #include "src/base/read_file.h"
 #include "src/daemon/cluster_client.h"
 #include "src/kube/list.h"
-#include "src/manifest/manifests.h"
+#include "src/manifest/for_each_object.h"
 #include "src/oci/layout/layout_archive.h"
 
 namespace rempart {
@@ -45,16 +45,12 @@ Result<api::Airlock> DecodeWithSource(std::string_view json) {
 Result<api::Airlock> ReadAirlockFile(const std::string& path) {
   auto content = ReadFile(path, kMaxAirlockFile);
   if (!content) return Fail(std::move(content).error());
-  manifest::NormalizeText(*content);
   std::vector<Json> airlocks;
-  for (const manifest::DocumentText& document : manifest::SplitDocuments(*content)) {
-    manifest::Manifests read = manifest::ReadDocument(document);
-    if (!read.problems.empty())
-      return Fail(
-          Error::Invalid(fmt::format("{}:{}: {}", path, read.problems.front().line, read.problems.front().message)));
-    for (manifest::Manifest& one : read.objects)
-      if (MemberText(one.object, "kind") == api::kAirlocks.kind) airlocks.push_back(std::move(one.object));
-  }
+  const Status read = manifest::ForEachObject(*std::move(content), path, [&](manifest::Manifest& one) {
+    if (MemberText(one.object, "kind") == api::kAirlocks.kind) airlocks.push_back(std::move(one.object));
+    return Status();
+  });
+  if (!read) return Fail(read.error());
   if (airlocks.size() != 1)
     return Fail(Error::Invalid(fmt::format("{}: has {} Airlocks: give one", path, airlocks.size())));
   airlocks.front()["metadata"] = {

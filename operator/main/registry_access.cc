@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "operator/main/docker_config.h"
 #include "src/base/json.h"
-#include "src/daemon/environment.h"
 #include "src/daemon/version.h"
 #include "src/oci/registry.h"
 
@@ -19,9 +19,7 @@ namespace {
 constexpr std::size_t kMaxConfig = 4 * 1024 * 1024;
 
 Result<std::vector<oci::Login>> LoginsOfUser(const std::string& host, const std::string& repository) {
-  const std::string folder =
-      FromEnvironment("DOCKER_CONFIG").value_or(FromEnvironment("HOME").value_or("") + "/.docker");
-  return oci::LoadLogins(folder + "/config.json", host, repository);
+  return oci::LoadLogins(DockerConfigFile(), host, repository);
 }
 
 std::string TextAt(const Json& value, const char* pointer) {

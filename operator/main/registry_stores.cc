@@ -1,5 +1,6 @@
 #include "operator/main/registry_stores.h"
 
+#include "operator/main/docker_config.h"
 #include "src/base/read_file.h"
 #include "src/daemon/environment.h"
 #include "src/daemon/version.h"
@@ -11,9 +12,7 @@ Result<std::unique_ptr<oci::Store>> OpenStore(const api::RegistryAddress& addres
                                               Clock& clock) {
   constexpr std::size_t kMaxStoredReferrers = 4'000;  // ten years of daily scans
   constexpr std::size_t kMaxCaFile = 4 * 1024 * 1024;
-  const std::string docker =
-      FromEnvironment("DOCKER_CONFIG").value_or(FromEnvironment("HOME").value_or("") + "/.docker");
-  const auto logins = [path = settings.login_file.empty() ? docker + "/config.json" : settings.login_file,
+  const auto logins = [path = settings.login_file.empty() ? DockerConfigFile() : settings.login_file,
                        host = address.host](const std::string& repository) {
     return oci::LoadLogins(path, host, repository);
   };

@@ -8,6 +8,7 @@
 #include "operator/airlock/admission.h"
 #include "operator/airlock/release_status.h"
 #include "operator/api/conditions.h"
+#include "operator/cache/changes.h"
 #include "operator/reception/evaluation_status.h"
 #include "operator/reception/receiver.h"
 #include "operator/reception/selection.h"
@@ -22,16 +23,6 @@ namespace rempart::reception {
 namespace {
 
 constexpr const char* kPromoted = "Promoted";
-
-const api::ReceptionProblem* FindMovedTag(const api::Release& release, const api::Airlock& airlock) {
-  const auto report = airlock.reports.find(release.channel);
-  if (report == airlock.reports.end()) return nullptr;
-  const auto& problems = report->second.problems;
-  const auto moved = std::ranges::find_if(problems, [&](const api::ReceptionProblem& one) {
-    return one.reason == api::kTagMoved && one.version == release.version;
-  });
-  return moved == problems.end() ? nullptr : &*moved;
-}
 
 // For people and for tools that list tags. One that is taken stays: the pinned tags keep the image, and pods use
 // digests.
@@ -66,17 +57,17 @@ void EvaluatorController::WakeOnChanges(const kube::Waker& wake) {
   stores.releases.AddListener([this, wake](const auto& before, const auto& after) {
     const auto terms = [](const api::Release& one) { return std::tie(one.meta.uid, one.meta.generation, one.state); };
     if (before && after && terms(*before) == terms(*after)) return;
-    const api::Release& changed = after ? *after : *before;
+    const api::Release& changed = cache::Changed(before, after);
     wake.Now(changed.meta.key);
     // An older one becomes active again when a newer one goes.
     if (!before || (after && !after->aborted && !airlock::IsProven(*before))) return;
     for (const auto& other : ActiveBeside(changed)) wake.Now(other->meta.key);
   });
   stores.approvals.AddListener([wake](const auto& before, const auto& after) {
-    if (const std::string& release = (after ? after : before)->release; !release.empty()) wake.Now({"", release});
+    if (const std::string& release = cache::Changed(before, after).release; !release.empty()) wake.Now({"", release});
   });
   stores.airlocks.AddListener([wake, &stores](const auto& before, const auto& after) {
-    for (const auto& release : stores.ReleasesOf((after ? after : before)->meta.key.name)) {
+    for (const auto& release : stores.ReleasesOf(cache::Changed(before, after).meta.key.name)) {
       const bool same = before && after && before->rules_digest == after->rules_digest &&
                         (FindMovedTag(*release, *before) == nullptr) == (FindMovedTag(*release, *after) == nullptr);
       if (!same) wake.Now(release->meta.key);

@@ -73,6 +73,16 @@ std::string ReasonOf(const Error& error) {
   return error.kind == ErrorKind::kInvalid ? "Invalid" : "Unavailable";
 }
 
+const api::ReceptionProblem* FindMovedTag(const api::Release& release, const api::Airlock& airlock) {
+  const auto report = airlock.reports.find(release.channel);
+  if (report == airlock.reports.end()) return nullptr;
+  const auto& problems = report->second.problems;
+  const auto moved = std::ranges::find_if(problems, [&](const api::ReceptionProblem& one) {
+    return one.reason == api::kTagMoved && one.version == release.version;
+  });
+  return moved == problems.end() ? nullptr : &*moved;
+}
+
 Result<std::vector<std::string>> ListVersions(oci::Source& source, const api::SourceChannel& channel,
                                               const std::stop_token& stop) {
   std::vector<std::vector<std::string>> tags;
@@ -142,7 +152,6 @@ ChannelOutcome Receiver::Poll() const {
     outcome.problems.push_back({versions->front(), "NotSigned",
                                 "the three newest versions are not signed, and no older one is tried: check "
                                 "spec.signatures, or exclude them by the channel's versions"});
-  const auto report = airlock.reports.find(channel.name);
   const auto has_approval = [](const api::Release& one) { return !airlock::ReadRecordedApprovals(one).empty(); };
   for (const api::ReleasePtr& release : SelectActive(state.releases, has_approval)) {
     const bool may_ask = versions && outcome.retry_after == Duration::zero();
@@ -152,10 +161,9 @@ ChannelOutcome Receiver::Poll() const {
     const bool is_gone =
         !refreshed && refreshed.error().kind == ErrorKind::kNotFound && !release->released_into.empty();
     if (!refreshed && !is_gone) AddProblem(release->version, refreshed.error(), outcome);
-    if (moved || (may_ask && refreshed) || report == airlock.reports.end()) continue;
+    if (moved || (may_ask && refreshed)) continue;
     // An outage does not move a tag back.
-    for (const api::ReceptionProblem& before : report->second.problems)
-      if (before.reason == api::kTagMoved && before.version == release->version) outcome.problems.push_back(before);
+    if (const api::ReceptionProblem* before = FindMovedTag(*release, airlock)) outcome.problems.push_back(*before);
   }
   return outcome;
 }

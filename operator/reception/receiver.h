@@ -51,4 +51,7 @@ struct Receiver {
 // A condition's reason for an error of a registry: Unavailable, Denied, NotFound or Invalid.
 std::string ReasonOf(const Error& error);
 
+// What the receiver last reported of a moved tag of this release, or null. It points into `airlock`.
+const api::ReceptionProblem* FindMovedTag(const api::Release& release, const api::Airlock& airlock);
+
 }  // namespace rempart::reception

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "operator/cache/changes.h"
 #include "src/base/log.h"
 
 namespace rempart::reception {
@@ -32,7 +33,7 @@ ReceiverController::ReceiverController(const ReceptionDeps& deps)
   });
   deps.stores.releases.AddListener([poll](const auto& before, const auto& after) {
     if (before && after) return;
-    const api::Release& release = before ? *before : *after;
+    const api::Release& release = cache::Changed(before, after);
     // A new one is usually the receiver's own, and then nothing is missing yet.
     poll.After(std::chrono::seconds(before ? 1 : 15), {release.airlock, release.channel});
   });

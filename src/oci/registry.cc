@@ -11,6 +11,7 @@
 #include "src/crypto/digest.h"
 #include "src/http/origin.h"
 #include "src/oci/blob_transfer.h"
+#include "src/oci/image_graph.h"
 #include "src/oci/session.h"
 #include "src/oci/store.h"
 
@@ -170,7 +171,7 @@ class HttpRegistry final : public Store {
 
   Result<std::vector<std::string>> FallBack(const std::string& repository, const std::string& digest,
                                             const std::string& doing, std::stop_token stop) {
-    const std::string tag = "sha256-" + digest.substr(digest.find(':') + 1);
+    const std::string tag = ReferrersTag(digest);
     const auto index = GetManifest(repository, tag, std::move(stop));
     std::vector<std::string> found;
     if (!index && index.error().kind == ErrorKind::kNotFound) return found;

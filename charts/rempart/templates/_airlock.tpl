@@ -5,6 +5,11 @@
 {{- end -}}
 {{- end -}}
 
+{{/* The name of a role's Deployment, account and RBAC. Takes (list $ ROLE). */}}
+{{- define "rempart.airlockName" -}}
+{{ include "rempart.fullname" (index . 0) | trunc 45 | trimSuffix "-" }}-{{ index . 1 }}
+{{- end -}}
+
 {{- define "rempart.receiverSelector" -}}
 {{ include "rempart.selector" . | replace "component: operator" "component: receiver" }}
 {{- end -}}

@@ -1,5 +1,5 @@
 {{- range $role := include "rempart.airlockRoles" . | splitList " " | compact }}
-{{- $name := printf "%s-%s" (include "rempart.fullname" $ | trunc 45 | trimSuffix "-") $role }}
+{{- $name := include "rempart.airlockName" (list $ $role) }}
 {{- $labels := include (printf "rempart.%sLabels" $role) $ }}
 {{- $receives := eq $role "receiver" }}
 {{- $reports := $receives | ternary "airlocks/status" "releases/status" }}

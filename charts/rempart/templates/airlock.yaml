@@ -1,6 +1,6 @@
 {{- range $role := include "rempart.airlockRoles" . | splitList " " | compact }}
 {{- $own := get $.Values.airlock $role | default dict }}
-{{- $name := printf "%s-%s" (include "rempart.fullname" $ | trunc 45 | trimSuffix "-") $role }}
+{{- $name := include "rempart.airlockName" (list $ $role) }}
 {{- $labels := include (printf "rempart.%sLabels" $role) $ }}
 {{- $selector := include (printf "rempart.%sSelector" $role) $ }}
 ---

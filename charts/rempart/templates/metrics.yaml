@@ -7,7 +7,7 @@
 {{- $parts = append $parts (list $service (include "rempart.keys" .) "rempart.keysLabels" "rempart.keysSelector") }}
 {{- end }}
 {{- range $role := include "rempart.airlockRoles" . | splitList " " | compact }}
-{{- $name := printf "%s-%s" ($fullname | trunc 45 | trimSuffix "-") $role }}
+{{- $name := include "rempart.airlockName" (list $ $role) }}
 {{- $parts = append $parts (list (printf "%s-metrics" $name) $name (printf "rempart.%sLabels" $role) (printf "rempart.%sSelector" $role)) }}
 {{- end }}
 {{- range $part := $parts }}

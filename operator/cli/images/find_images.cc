@@ -1,13 +1,11 @@
 #include "operator/cli/images/find_images.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
-#include "src/manifest/manifests.h"
+#include "src/manifest/for_each_object.h"
 
 namespace rempart::cli {
 namespace {
@@ -31,18 +29,13 @@ Result<ImageUsers> FindImages(std::vector<manifest::ManifestFile> files) {
   ImageUsers images;
   for (manifest::ManifestFile& file : files) {
     if (!file.content) return Fail(file.content.error());
-    manifest::NormalizeText(*file.content);
-    for (const manifest::DocumentText& document : manifest::SplitDocuments(*file.content)) {
-      const manifest::Manifests read = manifest::ReadDocument(document);
-      if (!read.problems.empty())
-        return Fail(Error::Invalid(
-            fmt::format("{}:{}: {}", file.name, read.problems.front().line, read.problems.front().message)));
-      for (const manifest::Manifest& one : read.objects) {
-        const std::string user =
-            MemberText(one.object, "kind") + "/" + TextOrEmpty(ValueAt(one.object, {"metadata", "name"}));
-        CollectImages(one.object, Printable(user, 320), images);
-      }
-    }
+    const Status read = manifest::ForEachObject(*std::move(file.content), file.name, [&](manifest::Manifest& one) {
+      const std::string user =
+          MemberText(one.object, "kind") + "/" + TextOrEmpty(ValueAt(one.object, {"metadata", "name"}));
+      CollectImages(one.object, Printable(user, 320), images);
+      return Status();
+    });
+    if (!read) return Fail(read.error());
   }
   return images;
 }

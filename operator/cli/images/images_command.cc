@@ -70,17 +70,19 @@ class ImageCopier {
   ImageCopier(const ImagesDeps& deps, std::vector<ImageJob>& jobs) : deps_(deps), jobs_(jobs) {}
 
   void Run(const std::string& ca, int parallel) {
-    for (const ImageJob& job : jobs_)
-      stores_.try_emplace(job.to.registry, deps_.open_registry({job.to.registry, "", ca}));
-    for (const ImageJob& job : jobs_)
-      if (!stores_.contains(job.from.registry))
-        stores_.emplace(job.from.registry, deps_.open_registry({job.from.registry, "", ""}));
+    // The targets first: a host that is also a source gets `ca`.
+    for (const ImageJob& job : jobs_) OpenOnce(job.to.registry, ca);
+    for (const ImageJob& job : jobs_) OpenOnce(job.from.registry, "");
     std::vector<std::jthread> helpers;
     for (int i = 1; i < parallel && std::cmp_less(i, jobs_.size()); ++i) helpers.emplace_back([this] { Work(); });
     Work();
   }
 
  private:
+  void OpenOnce(const std::string& host, const std::string& ca) {
+    if (!stores_.contains(host)) stores_.emplace(host, deps_.open_registry({host, "", ca}));
+  }
+
   void Work() {
     for (std::size_t i = next_++; i < jobs_.size(); i = next_++) {
       ImageJob& job = jobs_[i];

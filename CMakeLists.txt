@@ -40,6 +40,8 @@ check_pie_supported()
 add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
   add_compile_definitions($<$<NOT:$<BOOL:${REMPART_SANITIZE}>>:_FORTIFY_SOURCE=2>)
+  # The build ID is a hash that covers the debug info, and stays in a stripped program. It must not depend on the checkout's path.
+  add_compile_options(-fdebug-prefix-map=${CMAKE_SOURCE_DIR}=/usr/src/rempart)
 endif()
 if(REMPART_SANITIZE)
   add_compile_options(-fsanitize=${REMPART_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)

@@ -17,9 +17,9 @@ from lib.workloads import wait_for_current
 PROGRAMS = ("rempart-operator", "rempart-keys", "rempart-airlock", "kubectl-rempart")
 
 
-def package(checkout: Path) -> Path:
+def package(checkout: Path, **env: object) -> Path:
     output = temp_dir("dist")
-    run(checkout / "hack/package", "--output", output, timeout=BUILD_TIMEOUT)
+    run(checkout / "hack/package", "--output", output, env=env, timeout=BUILD_TIMEOUT)
     return output
 
 
@@ -59,7 +59,7 @@ def debian(dist: Path) -> Path:
 def test_build_in_another_folder_gives_the_same_bytes(clone: Path, dist: Path) -> None:
     if git("status", "--porcelain").stdout:
         pytest.skip("the checkout has uncommitted changes, which a clone lacks")
-    other = package(clone)
+    other = package(clone, CCACHE_RECACHE=1)  # else ccache would hand out the objects of the first build
     shutil.rmtree(clone / "build")
     assert (other / "SHA256SUMS").read_text() == (dist / "SHA256SUMS").read_text()
 

@@ -1,6 +1,6 @@
 #include "src/kube/object.h"
 
-#include "src/kube/api.h"
+#include "src/http/header_text.h"
 
 namespace rempart::kube {
 
@@ -11,12 +11,12 @@ std::string Resource::ApiVersion() const {
 }
 
 std::string Resource::Path(std::string_view ns, std::string_view name, std::string_view subresource) const {
-  std::string path = group.empty() ? "/api/" : "/apis/" + Escape(group) + "/";
-  path += Escape(version);
-  if (namespaced && !ns.empty()) path += "/namespaces/" + Escape(ns);
-  path += "/" + Escape(plural);
-  if (!name.empty()) path += "/" + Escape(name);
-  if (!subresource.empty()) path += "/" + Escape(subresource);
+  std::string path = group.empty() ? "/api/" : "/apis/" + http::Escape(group) + "/";
+  path += http::Escape(version);
+  if (namespaced && !ns.empty()) path += "/namespaces/" + http::Escape(ns);
+  path += "/" + http::Escape(plural);
+  if (!name.empty()) path += "/" + http::Escape(name);
+  if (!subresource.empty()) path += "/" + http::Escape(subresource);
   return path;
 }
 

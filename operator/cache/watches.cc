@@ -61,17 +61,25 @@ struct Watches::Impl {
     return watched.seen_when_rejected == watched.store.seen() && clock.Mono() - watched.last_rejected < kMaxRetryGap;
   }
 
-  void NoteError(Watched& watched, const Error& error) {
+  bool IsFailingLocked(const Watched& watched) const {
+    return IsRejectedLocked(watched) && watched.rejections >= kFailsAfterRejections &&
+           watched.last_rejected - watched.first_rejected >= kFailsAfter;
+  }
+
+  // Returns whether the watch began to fail with this error.
+  bool NoteError(Watched& watched, const Error& error) {
     // A lost connection does not count: load balancers close idle watches. An optional CRD may be removed.
-    const bool answered = error.http_status != 0 || error.reason == "Stale" || error.kind == ErrorKind::kDenied ||
-                          error.kind == ErrorKind::kInvalid;
+    const bool answered = error.http_status != 0 || error.reason == "Stale" || error.reason == "Restored" ||
+                          error.kind == ErrorKind::kDenied || error.kind == ErrorKind::kInvalid;
     if (!answered || !watched.store.synced() || (watched.options.optional && error.kind == ErrorKind::kNotFound))
-      return;
+      return false;
     const std::scoped_lock lock(mutex);
+    const bool was_failing = IsFailingLocked(watched);
     watched.rejections = IsRejectedLocked(watched) ? watched.rejections + 1 : 1;
     if (watched.rejections == 1) watched.first_rejected = clock.Mono();
     watched.last_rejected = clock.Mono();
     watched.seen_when_rejected = watched.store.seen();
+    return !was_failing && IsFailingLocked(watched);
   }
 
   void OnMissing(const Watched& watched) {
@@ -100,7 +108,7 @@ struct Watches::Impl {
     };
     options.on_restored = on_restored;
     options.on_error = [this, &watched](const Error& error) {
-      NoteError(watched, error);
+      if (NoteError(watched, error) && on_failing) on_failing();
       if (!watched.options.optional) return;
       // An API server that has just started may not have loaded our RBAC permissions, so one denial is not final.
       if (error.kind == ErrorKind::kDenied) ++watched.denied;
@@ -113,7 +121,7 @@ struct Watches::Impl {
   Clock& clock;
   Random& random;
   Metrics& metrics;
-  std::function<void()> on_restored;
+  std::function<void()> on_restored, on_failing;
   std::atomic<bool> logged_missing = false;  // missing CRDs were logged
   std::stop_source stop;
   mutable std::mutex mutex;  // guards `all` as a list; its entries stay where they are
@@ -141,6 +149,8 @@ void Watches::Add(const kube::Resource& resource, kube::StoreBase& store, WatchO
 
 void Watches::OnRestored(std::function<void()> listener) { impl_->on_restored = std::move(listener); }
 
+void Watches::OnFailing(std::function<void()> listener) { impl_->on_failing = std::move(listener); }
+
 void Watches::Start() {
   const std::scoped_lock lock(impl_->mutex);
   for (Watched& watched : impl_->all) {
@@ -164,9 +174,7 @@ std::string Watches::Failing() const {
   const std::scoped_lock lock(impl_->mutex);
   std::vector<std::string_view> names;
   for (const Watched& watched : impl_->all)
-    if (impl_->IsRejectedLocked(watched) && watched.rejections >= kFailsAfterRejections &&
-        watched.last_rejected - watched.first_rejected >= kFailsAfter)
-      names.push_back(watched.resource.plural);
+    if (impl_->IsFailingLocked(watched)) names.push_back(watched.resource.plural);
   return fmt::format("{}", fmt::join(names, ", "));
 }
 

@@ -38,6 +38,8 @@ class Watches {
   // all state derived from them is invalid, see kube::Reflector. It runs on a reflector's thread, perhaps more than
   // once.
   void OnRestored(std::function<void()> listener);
+  // Call it before Start. The callback runs on a reflector's thread when a resource joins those that Failing returns.
+  void OnFailing(std::function<void()> listener);
   void Start();  // once
   void Stop();   // returns when no store is written to any more
 

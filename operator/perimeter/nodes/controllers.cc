@@ -60,9 +60,11 @@ void EnqueueRegionsOnChange(const cache::Services& services, const kube::Waker& 
     const bool only_status = cache::SameSpec(before, after) && before->has_finalizer == after->has_finalizer;
     region.After(only_status ? cache::StatusDelay(caches) : Duration::zero(), Changed(before, after).meta.key);
   });
-  cache::OnRegionTerms(caches, [&caches, region](const std::string&) {  // the older one wins a node
+  const auto all_now = [&caches, region] {
     for (const auto& one : caches.regions.List()) region.Now(one->meta.key);
-  });
+  };
+  cache::OnRegionTerms(caches, [all_now](const std::string&) { all_now(); });  // the older one wins a node
+  services.watches.OnFailing(all_now);
   caches.attestations.AddListener([&caches, soon](const auto& before, const auto& after) {
     if (SaysTheSame(before, after)) return;
     for (const auto& one : caches.regions.List())

@@ -77,7 +77,7 @@ struct Reflector::Impl {
   // Whether the step may be taken: false where the server is behind what was seen.
   bool Look(const std::stop_token& stop) {
     const auto reply = api.Do({.method = "GET",
-                               .target = LookTarget(resource) + NameSelector(),
+                               .target = LookTarget(resource, options.field_selector),
                                .doing = "look at " + label,
                                .obey_retry_after = false,
                                .timeout = kLookTimeout},
@@ -273,12 +273,6 @@ struct Reflector::Impl {
       log::Error("a bug: exception while handling a watch", {{"what", e.what()}});
       return Fail(Error::Internal(std::string("exception while handling a watch: ") + e.what()));
     }
-  }
-
-  // RBAC with resourceNames denies a list that does not select the name. Other selectors would only cost a scan.
-  std::string NameSelector() const {
-    if (!options.field_selector.starts_with("metadata.name=")) return "";
-    return "&fieldSelector=" + Escape(options.field_selector);
   }
 
   std::string Selectors() const {

@@ -56,7 +56,8 @@ struct WatchStep {
 };
 
 // A list of one object, of which only the version counts: a consistent read, which no server answers with a past state.
-std::string LookTarget(const Resource& resource);
+// `field_selector` is the watch's.
+std::string LookTarget(const Resource& resource, std::string_view field_selector = {});
 bool IsLook(std::string_view target);
 
 // Pure: no I/O, no clock. Not thread-safe. Outcomes of a step are told by the On… methods, Next says what to do.

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/http/header_text.h"
 #include "src/kube/runtime/watch.h"
 
 namespace rempart::kube {
@@ -27,7 +28,12 @@ Error Stale(std::uint64_t answered, std::uint64_t seen) {
 
 }  // namespace
 
-std::string LookTarget(const Resource& resource) { return resource.Path() + std::string(kLookQuery); }
+std::string LookTarget(const Resource& resource, std::string_view field_selector) {
+  std::string target = resource.Path() + std::string(kLookQuery);
+  // RBAC with resourceNames denies a list that does not select the name. Other selectors would only cost a scan.
+  if (field_selector.starts_with("metadata.name=")) target += "&fieldSelector=" + http::Escape(field_selector);
+  return target;
+}
 
 bool IsLook(std::string_view target) { return target.contains(kLookQuery); }
 

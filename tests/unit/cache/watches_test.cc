@@ -43,51 +43,47 @@ class PartialApi final : public kube::Api {
   std::atomic<bool> all_ = false;
 };
 
-// Serves the first list of nodes, and denies later watches of them until Allow.
-class RevokedApi final : public kube::Api {
+// Serves the first list of nodes. Later watches of them fail as the test says, until Allow.
+class FailingApi final : public kube::Api {
  public:
+  explicit FailingApi(ErrorKind kind) : kind_(kind) {}
   void Allow() { allowed_ = true; }
+  // From now on the server answers with a state that is older than the one that it served.
+  void LagBehind() { lags_ = true; }
 
-  Result<kube::Reply> Do(const Call&, std::stop_token) override { return Fail(Error::Denied("no")); }
+  // Lets the longest back-off pass, and returns when the next attempt has failed.
+  void FailNextRetry(SimClock& clock, ErrorKind kind) {
+    clock.AwaitWaiters(1);
+    kind_ = kind;
+    const int before = failures_;
+    clock.Advance(30s);
+    failures_.wait(before);
+    clock.AwaitWaiters(1);
+  }
+
+  Result<kube::Reply> Do(const Call&, std::stop_token) override {
+    if (!lags_) return Fail(Error{kind_, "no"});
+    CountFailure();
+    return kube::Reply{.status = 200, .body = R"({"metadata":{"resourceVersion":"3"},"items":[]})"};
+  }
   Status Stream(const std::string& target, std::chrono::milliseconds timeout, const http::Client::Sink& sink,
                 std::stop_token stop) override {
     if (allowed_ || !target.contains("/nodes?")) return served_.Stream(target, timeout, sink, std::move(stop));
     if (target.contains("sendInitialEvents")) sink(kube::test::InitialEnd(4));
-    return Fail(Error::Denied("no"));
-  }
-
- private:
-  PartialApi served_{"nothing", ErrorKind::kNotFound};
-  std::atomic<bool> allowed_ = false;
-};
-
-// Serves the first list of nodes. Later watches of them fail as the test says.
-class FailingApi final : public kube::Api {
- public:
-  // Lets the longest back-off pass, and returns when the next watch has failed with `kind`.
-  void FailNextRetry(SimClock& clock, ErrorKind kind) {
-    clock.AwaitWaiters(1);
-    kind_ = kind;
-    const int before = watches_;
-    clock.Advance(30s);
-    watches_.wait(before);
-    clock.AwaitWaiters(1);
-  }
-
-  Result<kube::Reply> Do(const Call&, std::stop_token) override { return Fail(Error::Transient("no connection")); }
-  Status Stream(const std::string& target, std::chrono::milliseconds timeout, const http::Client::Sink& sink,
-                std::stop_token stop) override {
-    if (!target.contains("/nodes?")) return served_.Stream(target, timeout, sink, std::move(stop));
-    if (target.contains("sendInitialEvents")) sink(kube::test::InitialEnd(4));
-    ++watches_;
-    watches_.notify_all();
+    CountFailure();
     return Fail(Error{kind_, "no"});
   }
 
  private:
+  void CountFailure() {
+    ++failures_;
+    failures_.notify_all();
+  }
+
   PartialApi served_{"nothing", ErrorKind::kNotFound};
-  std::atomic<ErrorKind> kind_ = ErrorKind::kTransient;  // as a refused connection
-  std::atomic<int> watches_ = 0;
+  std::atomic<ErrorKind> kind_;
+  std::atomic<bool> allowed_ = false, lags_ = false;
+  std::atomic<int> failures_ = 0;
 };
 
 struct WatchesTest : ::testing::Test {
@@ -96,6 +92,7 @@ struct WatchesTest : ::testing::Test {
     watches->Add(api::kNodes, nodes);
     watches->Add(api::kReleases, releases, {.optional = optional});
     EXPECT_EQ(watches->Awaited(), "nodes, releases");
+    watches->OnFailing([this] { ++began_to_fail; });
     watches->Start();
   }
 
@@ -103,6 +100,7 @@ struct WatchesTest : ::testing::Test {
   SeededRandom random{1};
   Metrics metrics;
   kube::Store<api::Node> nodes{"nodes", api::DecodeNode}, releases{"releases", api::DecodeNode};
+  std::atomic<int> began_to_fail = 0;
   std::optional<Watches> watches;
 };
 
@@ -151,7 +149,7 @@ TEST_F(WatchesTest, AnOptionalResourceIsTakenUpOnceItIsServed) {
 }
 
 TEST_F(WatchesTest, AWatchThatKeepsBeingDeniedIsFailingUntilItAdvances) {
-  RevokedApi api;
+  FailingApi api(ErrorKind::kDenied);
   Start(api, false);
   ASSERT_TRUE(watches->AwaitAll({}));
   const MonoTime began = clock.Mono();
@@ -165,14 +163,29 @@ TEST_F(WatchesTest, AWatchThatKeepsBeingDeniedIsFailingUntilItAdvances) {
 }
 
 TEST_F(WatchesTest, DenialAfterAnOutageIsReportedAtTheThirdRetry) {
-  FailingApi api;
+  FailingApi api(ErrorKind::kTransient);
   Start(api, false);
   ASSERT_TRUE(watches->AwaitAll({}));
   for (int i = 0; i < 6; ++i) api.FailNextRetry(clock, ErrorKind::kTransient);
   EXPECT_EQ(watches->Failing(), "") << "a refused connection is no rejection";
   for (int i = 0; i < 2; ++i) api.FailNextRetry(clock, ErrorKind::kDenied);
   EXPECT_EQ(watches->Failing(), "") << "two API servers may have restarted, and not loaded RBAC yet";
+  EXPECT_EQ(began_to_fail, 0);
   api.FailNextRetry(clock, ErrorKind::kDenied);
+  EXPECT_EQ(watches->Failing(), "nodes");
+  EXPECT_EQ(began_to_fail, 1);
+  api.FailNextRetry(clock, ErrorKind::kDenied);
+  EXPECT_EQ(began_to_fail, 1) << "once, not at each retry";
+  watches.reset();
+}
+
+TEST_F(WatchesTest, AServerThatKeepsAnsweringWithAnOlderStateFailsTheWatch) {
+  FailingApi api(ErrorKind::kTransient);
+  Start(api, false);
+  ASSERT_TRUE(watches->AwaitAll({}));
+  clock.AwaitWaiters(1);
+  api.LagBehind();
+  for (int i = 0; i < 3; ++i) api.FailNextRetry(clock, ErrorKind::kTransient);
   EXPECT_EQ(watches->Failing(), "nodes");
   watches.reset();
 }

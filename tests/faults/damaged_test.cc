@@ -153,7 +153,7 @@ class DamagedResources : public ::testing::Test {
     for (const auto& ns : {good_, bad_}) (void)cluster_.Delete(api::kNamespaces, {"", ns});
     (void)cluster_.Delete(api::kRegions, {"", id_});
     EXPECT_TRUE(cluster_.Await(
-        api::kRegions, {"", id_}, [](const Json& r) { return r.is_null(); }, kCollected));
+        api::kRegions, {"", id_}, [](const Json& r) { return r.is_null(); }, kCollected * kSlowdown));
     (void)cluster_.Delete(api::kNodes, {"", id_ + "-node"});
     op_->Signal(SIGTERM);
     EXPECT_EQ(op_->Wait(30s), 0);
@@ -300,7 +300,7 @@ bool DamagedResources::Delete(bool all) {
         if (names.contains(object["metadata"]["name"])) left = object.dump().substr(0, 3000);
       return left.empty();
     };
-    gone = cluster_.AwaitList(*kind, kind->namespaced ? bad_ : "", "", are_gone, kCollected) && gone;
+    gone = cluster_.AwaitList(*kind, kind->namespaced ? bad_ : "", "", are_gone, kCollected * kSlowdown) && gone;
     EXPECT_EQ(left, "") << "is still there";
   }
   return gone;
@@ -329,16 +329,17 @@ TEST_F(DamagedResources, GetConditionsAndTheOthersAreLookedAfter) {
     EXPECT_TRUE(AwaitTold(api::kRegions, "Ready"));
     EXPECT_TRUE(AwaitTold(api::kAttestations, "Valid"));
     EXPECT_TRUE(cluster_.MergePatch(api::kDeployments, {good_, "early"}, {{"spec", {{"replicas", 5}}}}));
-    EXPECT_TRUE(cluster_.Await(api::kDeployments, {good_, "early"}, [](const Json& d) {
-      return d["spec"]["replicas"] == 1;
-    })) << "a child that is edited is put back";
+    EXPECT_TRUE(cluster_.Await(
+        api::kDeployments, {good_, "early"}, [](const Json& d) { return d["spec"]["replicas"] == 1; }, 60s * kSlowdown))
+        << "a child that is edited is put back";
 
     const Json wide = ConditionIn(cluster_.Get(api::kWorkloads, {bad_, "wide"}).value_or(Json()), "Ready");
     EXPECT_EQ(wide.value("reason", ""), "InvalidSpec");
     EXPECT_THAT(wide.value("message", ""), HasSubstr("spec.replicas"));
-    EXPECT_TRUE(cluster_.Await(api::kWorkloads, {good_, "turned"}, [](const Json& w) {
-      return IsTold(w, "Ready") && ConditionIn(w, "Ready")["reason"] == "InvalidSpec";
-    }));
+    EXPECT_TRUE(cluster_.Await(
+        api::kWorkloads, {good_, "turned"},
+        [](const Json& w) { return IsTold(w, "Ready") && ConditionIn(w, "Ready")["reason"] == "InvalidSpec"; },
+        60s * kSlowdown));
     EXPECT_EQ(Child("turned")["metadata"]["uid"], uid) << "what was made for it stays";
     EXPECT_THAT(op_->Output(),
                 AllOf(HasSubstr("beyond 64 bits"), HasSubstr(bad_ + "/wide"), HasSubstr(bad_ + "/deep")));

@@ -8,12 +8,11 @@ programs() {
 
 # run_programs DIR PROGRAM...: one a core
 run_programs() {
-  local dir=$1 program before=$((suite_passed + suite_failed + suite_skipped))
+  local dir=$1 program
   shift
   (($#)) || fail "the build in $dir has no program for it"
   run_long "$suite" "$LOGS/$suite/programs.log" one_a_core run_program "$dir" "$@" 2>/dev/null || true
   for program in "$@"; do judge "$program" "$(cat "$LOGS/$suite/$program.status" 2>/dev/null || say 1)"; done
-  ((suite_passed + suite_failed + suite_skipped > before)) || fail "no test matches '${filter:-*}'"
 }
 
 # one_a_core FUNCTION DIR PROGRAM...: calls FUNCTION DIR PROGRAM for each, with its output in PROGRAM.log. In a subshell.
@@ -106,7 +105,7 @@ use_cluster() {
 # run_parts PARTS DIR PROGRAM [GTEST_FLAG...]: so many parts of its tests side by side, each with a control plane of its
 # own. Most of their time they wait.
 run_parts() {
-  local parts=$1 dir=$2 program=$3 part before=$((suite_passed + suite_failed + suite_skipped))
+  local parts=$1 dir=$2 program=$3 part
   shift
   clusters=()
   for ((part = 1; part <= parts; part++)); do clusters+=("test-$$-$suite-$part"); done
@@ -114,7 +113,6 @@ run_parts() {
   for ((part = 1; part <= parts; part++)); do
     judge "$program-$part" "$(cat "$LOGS/$suite/$program-$part.status" 2>/dev/null || say 1)"
   done
-  ((suite_passed + suite_failed + suite_skipped > before)) || fail "no test matches '${filter:-*}'"
   take_down_clusters
 }
 all_parts() { # DIR PROGRAM [GTEST_FLAG...]: in a subshell

@@ -103,6 +103,14 @@ def test_unit_program_that_crashes_fails_beside_one_that_passes(checkout: Checko
     checkout.expect(1, r"failed: unit: unit_crash ended with exit status 3.*\n1 passed, 1 failed", "unit")
 
 
+def test_filter_must_match_in_one_program_of_a_suite(checkout: Checkout) -> None:
+    no_tests = """echo '{"testsuites": []}' >"${1#*json:}\""""
+    checkout.stub("build/tsan/bin/unit_stub", no_tests)
+    checkout.expect(0, r"\n4 passed, 0 failed", "tsan/Damaged*")
+    checkout.stub("build/tsan/bin/fault_tests", no_tests)
+    checkout.expect(1, r"no test matches 'Typo'\n0 passed, 1 failed", "tsan/Typo")
+
+
 def test_each_fuzz_target_is_counted(checkout: Checkout) -> None:
     checkout.stub("bin/ninja", r"printf 'bin/%s: CXX_EXECUTABLE_LINKER\n' fuzz_bad fuzz_good")
     checkout.stub("build/fuzz/bin/fuzz_bad", "exit 1")

@@ -203,14 +203,15 @@ Verdict OwnPodsInRegion(const Context& in) {
 }
 
 Verdict DataInEu(const Context& in) {
+  // Such a region does not make this claim. As a violation, it would fire an alert that nobody can resolve.
+  if (!IsInEu(in.status.country))
+    return Verdict::NotConfigured(in.Say("The region's country, {}, is not in the EU.",
+                                         "Le pays de la région, {}, n'est pas dans l'UE.", in.status.country));
   const Required evidence = RequirePlacement(in);
   if (!evidence && evidence.error().result() == CheckResult::kViolated)
     return Verdict(evidence.error())
         .LeaveOut(in.Say("The region is stricter than the clause: a place outside it may still be in the EU.",
                          "La région est plus stricte que l'exigence : un lieu hors de la région peut être dans l'UE."));
-  if (evidence && !IsInEu(in.status.country))
-    return Verdict::Violated(in.Say("The region's country, {}, is not in the EU.",
-                                    "Le pays de la région, {}, n'est pas dans l'UE.", in.status.country));
   if (!in.rules.storage || in.rules.storage->classes.empty())
     return Verdict::NotConfigured(in.Say("Volumes may be anywhere: set spec.storage.classes.",
                                          "Les volumes peuvent être ailleurs : renseignez spec.storage.classes."));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "operator/api/names.h"
+#include "operator/checks/context.h"
 
 namespace rempart::cli {
 namespace {
@@ -52,7 +53,6 @@ std::optional<std::string> RegionProblem(const checks::RegionView& region, const
   bool unknown = !region.facts->left_out.empty() || !region.facts->WasRead(api::kWorkloads) ||
                  !region.facts->WasRead(api::kReleases);
   for (const auto& [check, verdict] : verdicts) {
-    if (check->id == "data-in-eu") continue;  // a region in Switzerland can still keep its own promises
     if (verdict.result() == checks::CheckResult::kViolated) return verdict.message();
     unknown = unknown || (verdict.needs_attention() && check->kind != checks::Check::Kind::kControlPlane);
   }
@@ -113,7 +113,11 @@ void WritePromise(const std::string& title, const ReportFinding& finding, Report
 }
 
 // The subjects are our own summaries of SecNumCloud 3.2.
-std::vector<ClauseRow> ClauseRows(const checks::Verdicts& verdicts, const ReportPage& page) {
+std::vector<ClauseRow> ClauseRows(const checks::RegionView& region, const checks::Verdicts& verdicts,
+                                  const ReportPage& page) {
+  ReportFinding in_eu = WorstOf(verdicts, {"data-in-eu"});
+  // A region in Switzerland can keep its own promises, but not meet this clause.
+  if (!checks::IsInEu(region.status.country)) in_eu.result = ReportFinding::Result::kViolated;
   const auto not_covered = [](std::string why) { return ReportFinding{.text = std::move(why)}; };
   return {
       {"9.3.d, 9.4.b", page.Say("List who has access; a tool to review it", "Lister qui a accès ; un outil de revue"),
@@ -168,7 +172,7 @@ std::vector<ClauseRow> ClauseRows(const checks::Verdicts& verdicts, const Report
                 "si la première vague est une pré-production")},
       {"19.2.b",
        page.Say("Store and process customers' data in the EU", "Stocker et traiter les données des clients dans l'UE"),
-       WorstOf(verdicts, {"data-in-eu"}),
+       in_eu,
        page.Say("where etcd, with its Secrets, is hosted, and what applications send elsewhere",
                 "où etcd et ses Secrets sont hébergés, et ce que les applications envoient ailleurs")},
       {"19.2.c, 19.2.d",
@@ -230,7 +234,8 @@ void WritePromises(const checks::Verdicts& verdicts, ReportPage& page) {
   WritePromise(page.Say("Staged updates", "Mises à jour par étapes"), WorstOf(verdicts, {"staged-updates"}), page);
 }
 
-void WriteClauses(const checks::Verdicts& verdicts, const std::string& id, ReportPage& page) {
+void WriteClauses(const checks::RegionView& region, const checks::Verdicts& verdicts, const std::string& id,
+                  ReportPage& page) {
   page.Section(page.Say("SecNumCloud 3.2, by clause", "SecNumCloud 3.2, par exigence"), id);
   page.Note(
       page.Say("Shown: the cluster's state supports the stated evidence, which is only a part of the clause. Violated: "
@@ -244,7 +249,7 @@ void WriteClauses(const checks::Verdicts& verdicts, const std::string& id, Repor
   page.TableHead({page.Say("Clause", "Exigence"), page.Say("Subject", "Objet"), page.Say("Result", "Résultat"),
                   page.Say("Evidence", "Preuve")});
   const auto body = page.Open("tbody");
-  for (const ClauseRow& clause : ClauseRows(verdicts, page)) {
+  for (const ClauseRow& clause : ClauseRows(region, verdicts, page)) {
     const auto row = page.Open("tr", {{"class", ResultStyle(clause.finding.result)}});
     page.Element("td", clause.number);
     page.Element("td", clause.subject);

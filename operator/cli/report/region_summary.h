@@ -12,7 +12,8 @@ namespace rempart::cli {
 void WriteRegionVerdict(const checks::RegionView& region, const checks::Verdicts& verdicts, ReportPage& page);
 void WritePromises(const checks::Verdicts& verdicts, ReportPage& page);
 // `id` is the heading's.
-void WriteClauses(const checks::Verdicts& verdicts, const std::string& id, ReportPage& page);
+void WriteClauses(const checks::RegionView& region, const checks::Verdicts& verdicts, const std::string& id,
+                  ReportPage& page);
 void WriteChecks(const checks::Verdicts& verdicts, ReportPage& page);
 
 }  // namespace rempart::cli

@@ -99,7 +99,7 @@ class Writer {
                            name, label));
     WritePromises(verdicts, page_);
     WriteRegionMap(region, page_);
-    WriteClauses(verdicts, "clauses-" + status.name, page_);
+    WriteClauses(region, verdicts, "clauses-" + status.name, page_);
     Violations(status);
     WritePlatform(region, regions_, page_);
     WriteAccess(region, "access-" + status.name, settings_.now, page_);

@@ -44,6 +44,12 @@ TEST(Checks, ADeadOperatorShowsInEveryMode) {
   }
 }
 
+TEST(Checks, ARegionOutsideTheEuFailsNoCheck) {
+  const Facts facts = Patched(R"({"spec": {"country": "CH"}})");
+  EXPECT_EQ(ResultOf(facts, "data-in-eu"), "NotConfigured");
+  for (const auto& [check, verdict] : VerdictsOf(facts)) EXPECT_FALSE(verdict.needs_attention()) << check->id;
+}
+
 TEST(Checks, AnOlderOperatorIsKnownOnlyByItsSelfTest) {
   EXPECT_EQ(ResultOf(Patched(R"({"status": {"checks": null}})"), "operator"), "Unknown");
   EXPECT_FALSE(HasOutage(Patched(R"({"status": {"checks": null, "gate": {"lastHeld": "2026-12-01T09:59:00Z"}}})")));

@@ -2,10 +2,12 @@
 import json
 from contextlib import ExitStack
 
+from framework.checks import wait_for_checks
 from framework.node import POD_TIMEOUT
 from framework.real_cluster import RealCluster
 from framework.tenant import Tenant
 from lib.api import Api, Response, field
+from lib.checks import VIOLATED
 from lib.wait import wait_until
 
 SELECTOR = {"rempart.node-restriction.kubernetes.io/region": "france"}
@@ -32,6 +34,7 @@ def test_cordoned_pods_survive_a_kubelet_restart(cluster: RealCluster, api: Api,
     decrypt = ("use-key", "decrypt", "payments", json.dumps({"ciphertext": ciphertext}))
     wait_until("the key service's denial", lambda: "is not in the region" in tenant.exec("web", *decrypt, fails=True).output, interval=1)
     assert node.containers(tenant.name) == running
+    assert "RempartPodsOutside" in wait_for_checks(cluster, {"placement": VIOLATED}, 1)
 
     def create(name: str, dry_run: bool = True, **spec: object) -> Response:
         pod = {"metadata": {"name": name}, "spec": tenant.pod_spec(nodeSelector=SELECTOR, **spec)}

@@ -1,28 +1,26 @@
 """Rempart and its tenants recover from the loss of a process or a node."""
 from pathlib import Path
 
+from framework.checks import wait_for_checks
+from framework.installation import Installation
 from framework.node import POD_TIMEOUT
 from framework.real_cluster import RealCluster, is_ready
 from framework.tenant import Tenant
 from lib.api import Api, ApiError, field
 from lib.chart import NAMESPACE
+from lib.checks import HOLDS, VIOLATED
 from lib.wait import wait_until
-
-
-def leader(api: Api) -> str:
-    """Returns the name of the operator's pod that holds the lease."""
-    return field(api.get("Lease", "rempart-operator", NAMESPACE), "spec.holderIdentity", "").partition("_")[0]
 
 
 def test_another_replica_takes_over_from_a_killed_leader(cluster: RealCluster, api: Api, tenant: Tenant) -> None:
     tenant.deploy("web", replicas=2)
-    killed = leader(api)
+    killed = cluster.leader()
     pod = api.get("Pod", killed, NAMESPACE)
     cluster.nodes[pod["spec"]["nodeName"]].kill_container(pod)  # so that it cannot release the lease
     api.delete("Pod", killed, NAMESPACE, gracePeriodSeconds=0)
     cluster.kubectl("scale", "tenantworkload/web", "-n", tenant.name, "--replicas=3")
     api.wait_for_field("TenantWorkload", "web", "status.ready", 3, tenant.name, POD_TIMEOUT)
-    wait_until("another leader", lambda: leader(api) not in ("", killed))
+    wait_until("another leader", lambda: cluster.leader() not in ("", killed))
 
 
 def test_containers_end_when_their_node_leaves_the_region(cluster: RealCluster, api: Api, tenant: Tenant) -> None:
@@ -40,16 +38,19 @@ def test_containers_end_when_their_node_leaves_the_region(cluster: RealCluster, 
     assert tenant.ready_pod("web")["spec"]["nodeName"] == cluster.paris.name
 
 
-def test_drain_moves_no_tenant_or_key_abroad(cluster: RealCluster, api: Api, tenant: Tenant, ciphertext: str) -> None:
+def test_drain_moves_no_tenant_or_key_abroad(cluster: RealCluster, api: Api, installation: Installation, tenant: Tenant, ciphertext: str) -> None:
     try:
         cluster.kubectl("drain", cluster.paris.name, "--ignore-daemonsets", "--delete-emptydir-data", "--force", f"--timeout={POD_TIMEOUT}s")
         (replacement,) = wait_until("a new pod", lambda: tenant.pods("web"))
         api.wait_for_condition("Pod", replacement["metadata"]["name"], "PodScheduled", tenant.name, reason="Unschedulable")
         api.wait_for_condition("Pod", "rempart-keys-0", "PodScheduled", NAMESPACE, reason="Unschedulable")
         assert not any(node.containers(tenant.name) for node in cluster.nodes.values())
+        wait_for_checks(cluster, {"key-service": VIOLATED, "own-pods": VIOLATED}, 1)
     finally:
         cluster.kubectl("uncordon", cluster.paris.name)
     assert tenant.decrypt("web", "payments", ciphertext) == "secret"
+    installation.wait_until_ready()
+    wait_for_checks(cluster, {"key-service": HOLDS, "own-pods": HOLDS}, 0)
 
 
 def test_keys_and_ledger_survive_a_power_cut(cluster: RealCluster, api: Api, tenant: Tenant, ciphertext: str, work: Path) -> None:

@@ -56,6 +56,10 @@ class RealCluster(Cluster):
         """Returns the pods of one of the chart's components, such as operator."""
         return self.api.items("Pod", NAMESPACE, labelSelector=f"app.kubernetes.io/component={component}")
 
+    def leader(self) -> str:
+        """Returns the name of the operator's pod that holds the Lease."""
+        return field(self.api.get("Lease", "rempart-operator", NAMESPACE), "spec.holderIdentity", "").partition("_")[0]
+
     def describe(self) -> str:
         """Returns the pods, the last warnings and the end of Rempart's logs, for a failed test."""
         lines = [self.kubectl("get", "nodes,pods", "-A", "-o", "wide", status=None).output]

@@ -40,7 +40,9 @@ check_pie_supported()
 add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
   add_compile_definitions($<$<NOT:$<BOOL:${REMPART_SANITIZE}>>:_FORTIFY_SOURCE=2>)
-  # The build ID is a hash that covers the debug info, and stays in a stripped program. It must not depend on the checkout's path.
+endif()
+if(NOT REMPART_TESTS AND NOT REMPART_FUZZ)
+  # A package's build ID is a hash that covers the debug info, which must therefore not have the checkout's path.
   add_compile_options(-fdebug-prefix-map=${CMAKE_SOURCE_DIR}=/usr/src/rempart)
 endif()
 if(REMPART_SANITIZE)

@@ -25,7 +25,7 @@ from new_code import BASE, FAST_TIDY_BASE, ROOT, all_files, has_base, new_code
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 PRECOMPILED = re.compile(
     r" -fpch-preprocess| -Winvalid-pch| -Wno-subobject-linkage| --param=\S+| -Wno-maybe-uninitialized"
-    r"| -f(?:macro|debug)-prefix-map=\S+| -include \S+/cmake_pch\.hxx"
+    r"| -fmacro-prefix-map=\S+| -include \S+/cmake_pch\.hxx"
 )
 MONTH = 30 * 86400
 

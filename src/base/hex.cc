@@ -24,10 +24,11 @@ void WriteHex(std::string_view bytes, std::span<char> out) {
   }
 }
 
-bool IsSha256Hex(std::string_view text) {
-  return text.size() == 64 &&
-         std::ranges::all_of(text, [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
+bool IsLowerHex(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
 }
+
+bool IsSha256Hex(std::string_view text) { return text.size() == 64 && IsLowerHex(text); }
 
 bool IsSha256Digest(std::string_view text) {
   constexpr std::string_view kAlgorithm = "sha256:";

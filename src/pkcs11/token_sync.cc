@@ -12,6 +12,8 @@
 #include <string_view>
 #include <system_error>
 
+#include "src/base/unique_fd.h"
+
 namespace rempart::pkcs11 {
 namespace {
 
@@ -36,9 +38,8 @@ int OpenInotify() {
 }
 
 Status SyncPath(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  const int error = fd >= 0 && ::fsync(fd) == 0 ? 0 : errno;
-  if (fd >= 0) ::close(fd);
+  const UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  const int error = fd && ::fsync(fd.get()) == 0 ? 0 : errno;
   // A file that we cannot open is not of a token that this process uses.
   if (error == 0 || error == ENOENT || error == EACCES) return {};
   return Fail(Error::Transient("sync " + path + ": " + std::generic_category().message(error)));

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "operator/api/support_access.h"
+#include "src/base/hex.h"
 #include "src/base/parse_number.h"
 #include "src/base/printable.h"
 
@@ -45,9 +46,7 @@ std::optional<WallTime> EndInAccountName(std::string_view name) {
   if (!name.starts_with(api::kSupportAccountPrefix)) return std::nullopt;
   std::string_view rest = name.substr(api::kSupportAccountPrefix.size());
   const auto seconds = ConsumeNumber<std::uint32_t>(rest);
-  if (!seconds || rest.size() != 1 + api::kSupportIdLength ||
-      rest.find_first_not_of("0123456789abcdef", 1) != std::string_view::npos)
-    return std::nullopt;
+  if (!seconds || rest.size() != 1 + api::kSupportIdLength || !IsLowerHex(rest.substr(1))) return std::nullopt;
   const WallTime end = WallTime() + std::chrono::seconds(*seconds);
   return api::SupportAccountName(end, std::string(rest.substr(1))) == name ? std::optional(end) : std::nullopt;
 }

@@ -15,6 +15,7 @@
 #include "operator/keys/admin/token_backup.h"
 #include "src/base/log.h"
 #include "src/base/read_file.h"
+#include "src/base/unique_fd.h"
 #include "src/base/write_file.h"
 
 namespace rempart::keys {
@@ -28,9 +29,8 @@ Status RestoreStep(std::string_view doing, const std::string& path, const std::e
 
 // One flush of the file system: an fsync for each of thousands of objects would take minutes on some volumes.
 Status SyncVolume(const std::string& folder) {
-  const int fd = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const std::error_code error(fd < 0 || ::syncfs(fd) != 0 ? errno : 0, std::generic_category());
-  if (fd >= 0) ::close(fd);
+  const UniqueFd fd(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const std::error_code error(!fd || ::syncfs(fd.get()) != 0 ? errno : 0, std::generic_category());
   return RestoreStep("sync", folder, error);
 }
 

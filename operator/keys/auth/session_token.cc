@@ -32,8 +32,6 @@ constexpr std::array kPackedTexts{&Session::accessor,
                                   &Session::workload};
 constexpr std::string_view kHexDigits = "0123456789abcdef";
 
-bool IsLowerHex(std::string_view text) { return text.find_first_not_of(kHexDigits) == text.npos; }
-
 std::string WithUuidDashes(std::string_view hex) {
   return fmt::format("{}-{}-{}-{}-{}", hex.substr(0, 8), hex.substr(8, 4), hex.substr(12, 4), hex.substr(16, 4),
                      hex.substr(20));

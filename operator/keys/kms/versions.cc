@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "src/base/hex.h"
 #include "src/base/parse_number.h"
 
 namespace rempart::keys::kms {
@@ -32,8 +33,7 @@ std::string KeyId::text() const { return fmt::format("rempart-v{}-{}", version, 
 std::optional<KeyId> ParseKeyId(std::string_view text) {
   KeyId id;
   if (!TakeText(text, "rempart-v") || !TakeNumber(text, id.version) || !TakeText(text, "-")) return std::nullopt;
-  if (text.size() != kRandomDigits || text.find_first_not_of("0123456789abcdef") != std::string_view::npos)
-    return std::nullopt;
+  if (text.size() != kRandomDigits || !IsLowerHex(text)) return std::nullopt;
   id.random = text;
   return id;
 }

@@ -16,6 +16,7 @@
 #include "operator/keys/ledger/disk_error.h"
 #include "src/base/parse_number.h"
 #include "src/base/unique_fd.h"
+#include "src/base/write_file.h"
 
 namespace rempart::keys {
 namespace {
@@ -140,9 +141,7 @@ Status MakeFolder(const std::string& path) {
   if (::mkdir(path.c_str(), kFolderMode) != 0) return errno == EEXIST ? Status() : Fail(DiskError("make", path, errno));
   // The new name is on the disk before anything in it is relied on.
   const std::string above = std::filesystem::absolute(path + "/..").lexically_normal();
-  const int fd = ::open(above.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return Fail(DiskError("open", above, errno));
-  return Descriptor(fd, above).Done("sync", ::fsync(fd));
+  return SyncFolder(above.c_str()) ? Status() : Fail(DiskError("sync", above, errno));
 }
 
 }  // namespace

@@ -19,6 +19,8 @@ TEST(WriteHex, LeavesTheRestOfTheBuffer) {
 TEST(IsSha256Digest, RequiresThePrefixAnd64LowerCaseDigits) {
   const std::string digits(63, '0');
   EXPECT_TRUE(IsSha256Hex(digits + "f"));
+  EXPECT_TRUE(IsLowerHex(digits));
+  EXPECT_FALSE(IsLowerHex("0F"));
   EXPECT_TRUE(IsSha256Digest("sha256:" + digits + "f"));
   for (const char* end : {"", "F", "g", "ff"}) EXPECT_FALSE(IsSha256Digest("sha256:" + digits + end)) << end;
   for (const char* prefix : {"", "SHA256:", "sha512:"}) EXPECT_FALSE(IsSha256Digest(prefix + digits + "f")) << prefix;

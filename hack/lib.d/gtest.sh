@@ -12,7 +12,7 @@ run_programs() {
   shift
   (($#)) || fail "the build in $dir has no program for it"
   run_long "$suite" "$LOGS/$suite/programs.log" one_a_core run_program "$dir" "$@" 2>/dev/null || true
-  for program in "$@"; do judge "$program" "$(cat "$LOGS/$suite/$program.status" 2>/dev/null || say 1)"; done
+  for program in "$@"; do count_program "$program" "$(cat "$LOGS/$suite/$program.status" 2>/dev/null || say 1)"; done
 }
 
 # one_a_core FUNCTION DIR PROGRAM...: calls FUNCTION DIR PROGRAM for each, with its output in PROGRAM.log. In a subshell.
@@ -38,12 +38,12 @@ run_program() { # DIR PROGRAM
   say "$status" >"$LOGS/$suite/$2.status"
 }
 
-# judge NAME STATUS: counts what the program did whose log and result are called NAME, and shows what failed
-judge() {
+# count_program NAME STATUS: counts the results of the program whose log is called NAME, and shows its failures
+count_program() {
   local program=$1 log=$LOGS/$suite/$1.log result=$LOGS/$suite/$1.json status=$2 counts p f s
   if ! counts=$(count_results "$result"); then
     # No whole result: it crashed, hung, never began, or failed outside its tests (then gtest 1.12 writes broken JSON).
-    # What its log says counts, and so does the end.
+    # Count the cases in its log, and the early end as one more failure.
     suite_passed=$((suite_passed + $(lines_like '^\[       OK \] .* ms\)$' "$log")))
     suite_failed=$((suite_failed + $(lines_like '^\[  FAILED  \] .* ms\)$' "$log")))
     suite_skipped=$((suite_skipped + $(lines_like '^\[  SKIPPED \] .* ms\)$' "$log")))
@@ -111,7 +111,7 @@ run_parts() {
   for ((part = 1; part <= parts; part++)); do clusters+=("test-$$-$suite-$part"); done
   run_long "$suite $program" "$LOGS/$suite/$program.log" all_parts "$@" 2>/dev/null || true
   for ((part = 1; part <= parts; part++)); do
-    judge "$program-$part" "$(cat "$LOGS/$suite/$program-$part.status" 2>/dev/null || say 1)"
+    count_program "$program-$part" "$(cat "$LOGS/$suite/$program-$part.status" 2>/dev/null || say 1)"
   done
   take_down_clusters
 }

@@ -203,7 +203,7 @@ Verdict OwnPodsInRegion(const Context& in) {
 }
 
 Verdict DataInEu(const Context& in) {
-  // Such a region does not make this claim. As a violation, it would fire an alert that nobody can resolve.
+  // A region outside the EU does not make this claim. As a violation, it would fire an alert that nobody can resolve.
   if (!IsInEu(in.status.country))
     return Verdict::NotConfigured(in.Say("The region's country, {}, is not in the EU.",
                                          "Le pays de la région, {}, n'est pas dans l'UE.", in.status.country));

@@ -42,7 +42,7 @@ def test_cordoned_pods_survive_a_kubelet_restart(cluster: RealCluster, api: Api,
 
     create("waiting", dry_run=False).checked()
     api.wait_for_condition("Pod", "waiting", "PodScheduled", tenant.name, reason="Unschedulable")
-    # What the scheduler sends for a pod that tolerates every taint.
+    # The scheduler sends this for a pod that tolerates every taint.
     bind = ("POST", api.path("Pod", "waiting/binding", tenant.name) + "?dryRun=All", {"metadata": {"name": "waiting"}, "target": {"name": node.name}})
     assert api.send(*bind).denied("RP-102")
     assert create("pinned", nodeName=node.name).denied("RP-101")

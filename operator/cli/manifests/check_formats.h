@@ -1,4 +1,4 @@
-// The parts of PrintCheck; only operator/cli/check_*.cc include it.
+// The parts of PrintCheck; only the check_*.cc of this folder include it.
 #pragma once
 
 #include <cstddef>

@@ -85,7 +85,7 @@ class Node:
             "authentication": {"x509": {"clientCAFile": "ca.crt"}}, "tlsCertFile": "kubelet.crt", "tlsPrivateKeyFile": "kubelet.key",
             "clusterDNS": ["10.96.0.10"], "clusterDomain": "cluster.local", "makeIPTablesUtilChains": False,
             "staticPodPath": "/etc/kubernetes/manifests", "volumePluginDir": "/var/lib/kubelet/volume-plugins",
-            # What else runs on the machine must not evict pods or images.
+            # Other programs on the machine must not evict pods or images.
             "evictionHard": {"memory.available": "0%"}, "imageGCHighThresholdPercent": 100})
         self.write("/etc/kubernetes/kube-proxy.yaml", {
             "apiVersion": "kubeproxy.config.k8s.io/v1alpha1", "kind": "KubeProxyConfiguration", "mode": "nftables", "oomScoreAdj": 0,

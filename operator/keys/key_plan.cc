@@ -100,7 +100,12 @@ Verdict Active(const KeyObservation& observed, const KeyChoice& choice, Language
     message += Say(language, "; tokens are accepted from any address (--check-addresses=false)",
                    " ; les jetons sont acceptés de toute adresse (--check-addresses=false)");
   }
-  return {Verdict::Kind::kReady, "Active", "Active", std::move(message), stored_key};
+  // It still encrypts, so it stays Ready. The reason fails the check local-keys until those versions are back or
+  // retired.
+  const auto unretired =
+      std::ranges::count_if(stored_key->versions, [&](const auto& one) { return one.version >= key.min_version; });
+  const bool complete = unretired > stored_key->latest().version - key.min_version;
+  return {Verdict::Kind::kReady, "Active", complete ? "Active" : "OlderKeyMissing", std::move(message), stored_key};
 }
 
 // The HSM lacks the latest versions. The others stay usable, and no new version takes a missing one's place.
@@ -215,7 +220,7 @@ void PlanRotation(const KeyObservation& observed, WallTime now, Verdict& verdict
   const std::string why_not = WhyNotRotated(observed, verdict.versions->latest().version, language);
   plan.rotate = why_not.empty();
   if (plan.rotate) return;
-  if (verdict.kind == Verdict::Kind::kReady) verdict.reason = "RotationFailed";
+  if (verdict.reason == "Active") verdict.reason = "RotationFailed";  // it must not hide OlderKeyMissing
   verdict.message += Say(language, "; rotation failed: {}", " ; la rotation a échoué : {}", why_not);
 }
 

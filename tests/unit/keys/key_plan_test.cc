@@ -127,6 +127,16 @@ TEST(PlanKey, AMissingKeyIsNotRecreated) {
   EXPECT_EQ(Said(observed.Settle()), "Active Active True");
 }
 
+TEST(PlanKey, AMissingOlderVersionShowsUntilItIsRetired) {
+  Observed observed;
+  KeyVersions partial = *KeyVersionsOf(observed.key.meta.uid, 3);
+  partial.versions.erase(partial.versions.begin());
+  observed.rest.stored_keys = {std::make_shared<const KeyVersions>(partial)};
+  EXPECT_EQ(Said(observed.Settle()), "Active OlderKeyMissing True");
+  observed.key.min_version = 2;
+  EXPECT_EQ(Said(observed.Settle()), "Active Active True");
+}
+
 TEST(PlanKey, FormerKeyWaitsForAnHsmThatHasIt) {
   Observed observed;
   Region region;

@@ -9,7 +9,7 @@
 namespace rempart::checks {
 namespace {
 
-constexpr std::chrono::days kProfileWarning{30};
+constexpr std::chrono::days kProfileWarning{30}, kAcceptanceWarning{3};
 
 // Tenants can create Leases too, so only those of exempt namespaces count. Programs that run outside the cluster use
 // the namespace of their kubeconfig.
@@ -58,6 +58,14 @@ Verdict ProgramAvailable(const Context& in, const Program& program) {
   // An older program writes no Lease. After a rollback, it leaves the last one of its predecessor.
   const auto is_leftover = [&](const auto* one) { return !WasFresh(in, *one) && one->problem == "it was shut down"; };
   if (is_installed && std::ranges::all_of(heartbeats, is_leftover)) ready = installed->ready;
+  if (ready > 0 && is_installed && !installed->service.empty()) {
+    if (const Required listed = in.RequireLists({kServices}); !listed) return listed.error();
+    if (!installed->has_service)
+      return Verdict::Violated(
+          in.Say("{} is unreachable: the Service {}/{} is missing, or does not select its pods. Apply the chart again.",
+                 "{} est injoignable : le Service {}/{} manque, ou ne sélectionne pas ses pods. Réappliquez le chart.",
+                 program.title, in.region.operator_namespace, installed->service));
+  }
   if (ready > 0) {
     Verdict verdict =
         Verdict::Holds(*evidence, in.Say("{} is available. Ready replicas: {}.",
@@ -134,7 +142,13 @@ Verdict NothingExpires(const Context& in) {
       profile != in.facts.profile_expiry.end() && profile->second < in.now + kProfileWarning)
     expiring.push_back(in.Say("HostingProfile {} expires at {}.", "Le HostingProfile {} expire à {}.", profile->first,
                               FormatTime(profile->second)));
-  const Required evidence = in.RequireLists({api::kProfiles, api::kHeartbeats, api::kNamespaces});
+  for (const EvaluationFacts* one : in.region.evaluations)
+    if (const auto expires = one->acceptance_expires; expires && *expires < in.now + kAcceptanceWarning)
+      expiring.push_back(in.Say("An accepted finding of Release {} expires at {}.",
+                                "Une vulnérabilité acceptée de la Release {} expire à {}.", one->release,
+                                FormatTime(*expires)));
+  const Required evidence =
+      in.RequireLists({api::kProfiles, api::kHeartbeats, api::kNamespaces, api::kAirlocks, api::kReleases});
   std::size_t certificates = 0;
   for (const api::Heartbeat* one : HeartbeatsOf(in, "keys")) {
     const auto expires = one->certificate_expires;
@@ -147,11 +161,12 @@ Verdict NothingExpires(const Context& in) {
   if (!expiring.empty()) return Verdict::Violated(fmt::format("{}", fmt::join(expiring, " ")));
   if (const Required alive = in.RequireOperator(); !alive) return alive.error();
   if (!evidence) return evidence.error();
-  return Verdict::Holds(*evidence, in.Say("No node attestation or HostingProfile of the region expires soon. Key "
-                                          "service certificates checked: {}.",
-                                          "Aucune attestation ni aucun HostingProfile de la région n'expire bientôt. "
-                                          "Certificats du service de clés vérifiés : {}.",
-                                          certificates))
+  return Verdict::Holds(*evidence,
+                        in.Say("No node attestation, HostingProfile or accepted finding of the region expires soon. "
+                               "Key service certificates checked: {}.",
+                               "Aucune attestation, aucun HostingProfile ni aucune vulnérabilité acceptée de la région "
+                               "n'expire bientôt. Certificats du service de clés vérifiés : {}.",
+                               certificates))
       .LeaveOut(in.Say("Credentials and certificates of registries, buckets and the HSM were not read.",
                        "Les identifiants et certificats des registres, des buckets et du HSM n'ont pas été lus."));
 }

@@ -7,6 +7,7 @@
 #include "operator/api/gate_object.h"
 #include "operator/api/names.h"
 #include "operator/checks/claims.h"
+#include "operator/rules/pod_security.h"
 
 namespace rempart::checks {
 namespace {
@@ -89,6 +90,15 @@ bool CoversTheInternet(std::string_view cidr) {
   return cidr.ends_with("/0") || cidr.ends_with("/1") || cidr.ends_with("/2") || cidr.ends_with("/3");
 }
 
+// See rules::Kind::audited.
+std::string DescribeUnauditedProxies(const Context& in) {
+  return in.Say(
+      "The audit does not list the custom resources of proxies such as Traefik, Emissary, Gloo and Envoy Gateway. They "
+      "are evaluated at admission, and by “kubectl rempart enforce”.",
+      "L'audit ne liste pas les ressources de proxys tels que Traefik, Emissary, Gloo et Envoy Gateway. Elles sont "
+      "évaluées à l'admission, et par « kubectl rempart enforce ».");
+}
+
 }  // namespace
 
 Verdict RegionReady(const Context& in) {
@@ -159,9 +169,11 @@ Verdict AuditCurrent(const Context& in) {
 Verdict RulesMet(const Context& in) {
   const Required evidence = in.RequireRules("");
   if (!evidence) return evidence.error();
-  return in.HoldsWhereGoverned(
+  Verdict verdict = in.HoldsWhereGoverned(
       *evidence, in.Say("The audit found no violation. Objects evaluated: {}.",
                         "L'audit n'a trouvé aucune infraction. Objets évalués : {}.", in.status.audited.value_or(0)));
+  if (in.rules.network) verdict.LeaveOut(DescribeUnauditedProxies(in));
+  return verdict;
 }
 
 Verdict Placement(const Context& in) {
@@ -233,13 +245,27 @@ Verdict EgressRestricted(const Context& in) {
   if (std::ranges::any_of(ranges, [](const auto& range) { return CoversTheInternet(range.cidr); }))
     return in.NotConfigured(kClause, in.Say("spec.network.egress allows much or all of the internet.",
                                             "spec.network.egress autorise tout ou une grande partie d'Internet."));
+  // NetworkPolicies do not apply to pods on the host's network. Only Pod Security denies those.
+  if (api::LevelOf(in.rules.pod_security).empty())
+    return in.NotConfigured(
+        kClause, in.Say("Pods with hostNetwork bypass network policies: see spec.podSecurity.",
+                        "Les pods avec hostNetwork contournent les politiques réseau : voir spec.podSecurity."));
   const Required evidence = in.RequireRules(kClause);
   if (!evidence) return evidence.error();
-  return in.HoldsWhereGoverned(*evidence, in.Say("Network policies deny egress by default, and none allows more than "
-                                                 "the region declares. Declared ranges: {}.",
-                                                 "Les politiques réseau refusent les flux sortants par défaut, et "
-                                                 "aucune n'autorise plus que la région. Plages déclarées : {}.",
-                                                 ranges.size()));
+  if (std::ranges::any_of(in.status.by_rule,
+                          [](const auto& one) { return one.rule == rules::kPodSecurityRule && one.count > 0; }))
+    return Verdict::Unknown(
+        in.Say("Existing pods violate Pod Security ({}), so they may bypass network policies with hostNetwork.",
+               "Des pods existants enfreignent Pod Security ({}) : avec hostNetwork, ils contourneraient les "
+               "politiques réseau.",
+               rules::kPodSecurityRule));
+  return in
+      .HoldsWhereGoverned(*evidence, in.Say("Network policies deny egress by default, and none allows more than "
+                                            "the region declares. Declared ranges: {}.",
+                                            "Les politiques réseau refusent les flux sortants par défaut, et "
+                                            "aucune n'autorise plus que la région. Plages déclarées : {}.",
+                                            ranges.size()))
+      .LeaveOut(DescribeUnauditedProxies(in));
 }
 
 }  // namespace rempart::checks

@@ -43,6 +43,12 @@ Verdict StagedUpdates(const Context& in) {
   if (const auto& images = in.rules.images; images && !images->released.empty())
     verdict.LeaveOut(in.Say("Digests that spec.images.released admits without a release: {}.",
                             "Condensats que spec.images.released admet sans version : {}.", images->released.size()));
+  std::vector<std::string> failing;
+  for (const EvaluationFacts* one : in.region.evaluations)
+    if (one->fails) failing.push_back(one->release);
+  if (!failing.empty())
+    verdict.LeaveOut(in.Say("Releases that were approved, but whose evidence no longer passes: {}.",
+                            "Versions approuvées dont les preuves ne passent plus : {}.", Examples(failing)));
   if (!std::ranges::all_of(airlocks, &AirlockFacts::scans))
     verdict.LeaveOut(
         in.Say("A release may need no vulnerability scan: see its Airlock's spec.evidence.",

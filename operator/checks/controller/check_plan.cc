@@ -55,9 +55,11 @@ void AddSwitchedOffEvent(const Context& in, CheckPlan& plan) {
   std::vector<std::string_view> off;
   for (const auto& [check, verdict] : plan.verdicts) {
     const auto before = in.status.checks.find(check->id);
-    if (verdict.result() == CheckResult::kNotConfigured && before != in.status.checks.end() &&
-        (before->second.result == NameOf(CheckResult::kHolds) ||
-         before->second.result == NameOf(CheckResult::kViolated)))
+    if (verdict.result() != CheckResult::kNotConfigured || before == in.status.checks.end()) continue;
+    // Outside Enforce, a check whose violations are gone is "not configured" too.
+    const bool may_be_fixed = check->kind == Check::Kind::kCompliance && in.status.enforcement != "Enforce";
+    if (before->second.result == NameOf(CheckResult::kHolds) ||
+        (before->second.result == NameOf(CheckResult::kViolated) && !may_be_fixed))
       off.push_back(check->id);
   }
   if (off.empty()) return;

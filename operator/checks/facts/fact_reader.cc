@@ -50,6 +50,10 @@ void FactReader::ReadFeatures(const std::string& operator_namespace) {
   ReadComponents(operator_namespace);
   ReadAll(api::kTenantKeys, ReadKeyFacts, facts_.keys);
   ReadAll(api::kAirlocks, ReadAirlockFacts, facts_.airlocks);
+  const auto add_evaluation = [&](kube::View release) {
+    if (auto evaluation = ReadEvaluationFacts(release)) facts_.evaluations.push_back(*std::move(evaluation));
+  };
+  if (std::ranges::any_of(facts_.airlocks, &AirlockFacts::needs_evaluator)) List(api::kReleases, add_evaluation);
   ReadAll(api::kKeyDestructions, ReadDestructionFacts, facts_.destructions);
   ReadAll(api::kSupportAccesses, ReadSupportAccessFacts, facts_.support);
   ReviewRbac();
@@ -59,6 +63,11 @@ void FactReader::ReadComponents(const std::string& operator_namespace) {
   const std::string ours = "labelSelector=" + kube::Escape("app.kubernetes.io/part-of=rempart");
   for (const kube::Resource* kind : {&api::kDeployments, &api::kStatefulSets})
     ReadAll(*kind, ReadComponentFacts, facts_.components, {.query = ours, .ns = operator_namespace});
+  const auto note_service = [&](kube::View service) {
+    for (ComponentFacts& one : facts_.components) one.has_service = one.has_service || IsServiceOf(service, one);
+  };
+  if (std::ranges::any_of(facts_.components, [](const ComponentFacts& one) { return !one.service.empty(); }))
+    List(kServices, note_service, {.ns = operator_namespace});
   const auto add_pod = [&](kube::View pod) { facts_.own_pods[ObjectName(pod)] = pod["spec"]["nodeName"].Str(); };
   List(api::kPods, add_pod, {.query = ours + "&" + RunningPodsQuery(), .ns = operator_namespace});
   const auto add_heartbeat = [&](kube::View lease) {

@@ -1,6 +1,7 @@
 #include "operator/checks/facts/facts.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "operator/api/key_destruction.h"
@@ -103,7 +104,10 @@ ComponentFacts ReadComponentFacts(kube::View workload) {
   ComponentFacts read{.component = ShownText(workload["metadata"]["labels"]["app.kubernetes.io/component"]),
                       .name = ShownText(workload["metadata"]["name"]),
                       .ready = workload["status"]["readyReplicas"].Int(),
-                      .replicas = workload["spec"]["replicas"].Int()};
+                      .replicas = workload["spec"]["replicas"].Int(),
+                      .service = ShownText(workload["spec"]["serviceName"])};
+  workload["spec"]["template"]["metadata"]["labels"].ForEachMember(
+      [&](std::string_view key, kube::View value) { read.pod_labels.emplace(key, value.Str()); });
   workload["spec"]["template"]["spec"]["containers"].ForEachElement([&](kube::View container) {
     if (container["name"].Str() != read.component) return;  // a sidecar may have such a flag too
     container["args"].ForEachElement([&](kube::View argument) {
@@ -111,6 +115,14 @@ ComponentFacts ReadComponentFacts(kube::View workload) {
     });
   });
   return read;
+}
+
+bool IsServiceOf(kube::View service, const ComponentFacts& component) {
+  std::map<std::string, std::string> selector;
+  service["spec"]["selector"].ForEachMember(
+      [&](std::string_view key, kube::View value) { selector.emplace(key, value.Str()); });
+  return service["metadata"]["name"].Str() == component.service && !selector.empty() &&
+         std::ranges::includes(component.pod_labels, selector);
 }
 
 WorkloadFacts ReadWorkloadFacts(kube::View workload) {
@@ -137,7 +149,8 @@ KeyFacts ReadKeyFacts(kube::View key) {
           ShownText(status["state"]),
           status["uses"].Int(),
           IsRestored(status),
-          FindCondition(status, "Ready")["reason"].Str().ends_with("KeyMissing")};  // also FormerKeyMissing
+          FindCondition(status, "Ready")["reason"].Str().ends_with(
+              "KeyMissing")};  // also FormerKeyMissing and OlderKeyMissing
 }
 
 DestructionFacts ReadDestructionFacts(kube::View destruction) {
@@ -175,6 +188,22 @@ ReleaseFacts ReadReleaseFacts(kube::View release) {
     if (const auto started = TimeIn(wave["started"])) read.events.push_back({EventKind::kWave, started, name, state});
   });
   Finish(status, read);
+  return read;
+}
+
+std::optional<EvaluationFacts> ReadEvaluationFacts(kube::View release) {
+  const kube::View status = release["status"];
+  const std::string_view state = status["state"].Str();
+  if (state != "RollingOut" && state != "Paused" && state != "RolledOut") return std::nullopt;
+  EvaluationFacts read{.release = ShownText(release["metadata"]["name"]),
+                       .airlock = ShownText(release["spec"]["airlock"]),
+                       .fails = FindCondition(status, "Evaluated")["status"].Str() == "False"};
+  std::map<std::pair<std::string_view, std::string_view>, WallTime> latest;  // by finding and approver
+  status["evaluation"]["accepted"].ForEachElement([&](kube::View one) {
+    WallTime& until = latest[{one["id"].Str(), one["by"].Str()}];
+    until = std::max(until, TimeIn(one["until"]).value_or(WallTime()));
+  });
+  if (!latest.empty()) read.acceptance_expires = std::ranges::min(std::views::values(latest));
   return read;
 }
 

@@ -21,6 +21,8 @@
 
 namespace rempart::checks {
 
+inline constexpr kube::Resource kServices{"", "v1", "services", "Service", true};
+
 struct NodeFacts {
   std::string name, region, zone, provider_id;
   bool control_plane = false;
@@ -30,6 +32,9 @@ struct ComponentFacts {
   std::string component, name;
   std::string region;  // "" if it serves all regions
   std::int64_t ready = 0, replicas = 0;
+  std::string service{};  // by which clients reach it; "" if it has no clients
+  std::map<std::string, std::string> pod_labels{};
+  bool has_service = false;  // that Service exists, and selects the pods
 };
 struct WorkloadFacts {
   std::string ns, name, kind, region, ready, why;  // ready: "True", "False" or ""; why: the condition's message
@@ -39,7 +44,7 @@ struct KeyFacts {
   std::string ns, name, region, algorithm, state;
   std::int64_t uses = 0;
   bool restored = false;  // it was destroyed, and the HSM has it again
-  bool missing = false;   // the HSM lacks it
+  bool missing = false;   // the HSM lacks it, or a version that is not retired
 };
 struct DestructionFacts {
   std::string key, region, requested_by, approved_by, phase;  // key: NAMESPACE/NAME
@@ -62,6 +67,12 @@ struct ReleaseFacts {
   std::vector<std::string> waves;    // "canary: Done"
   std::vector<ReleaseEvent> events;  // oldest first
 };
+// The evaluation of a release that is rolling out or has rolled out.
+struct EvaluationFacts {
+  std::string release, airlock;
+  bool fails = false;                          // after its approval: a later scan found more, or an acceptance expired
+  std::optional<WallTime> acceptance_expires;  // the first, of those that were not renewed
+};
 struct AirlockFacts {
   std::string name, region;
   std::int64_t quorum = 0;
@@ -81,10 +92,12 @@ struct SupportAccessFacts {
 
 NodeFacts ReadNodeFacts(kube::View node);
 ComponentFacts ReadComponentFacts(kube::View workload);
+bool IsServiceOf(kube::View service, const ComponentFacts& component);
 WorkloadFacts ReadWorkloadFacts(kube::View workload);
 KeyFacts ReadKeyFacts(kube::View key);
 DestructionFacts ReadDestructionFacts(kube::View destruction);
 ReleaseFacts ReadReleaseFacts(kube::View release);
+std::optional<EvaluationFacts> ReadEvaluationFacts(kube::View release);  // nothing for a release in another state
 AirlockFacts ReadAirlockFacts(kube::View airlock);
 SupportAccessFacts ReadSupportAccessFacts(kube::View access);
 
@@ -109,6 +122,7 @@ struct Facts {
   std::vector<KeyFacts> keys;
   std::vector<DestructionFacts> destructions;
   std::vector<ReleaseFacts> releases;
+  std::vector<EvaluationFacts> evaluations;  // read only if an airlock has a quarantine
   std::vector<AirlockFacts> airlocks;
   std::vector<SupportAccessFacts> support;
   std::optional<access::Review> rbac;  // of all namespaces; absent if none of its lists could be read

@@ -63,6 +63,8 @@ RegionView ViewRegion(api::SovereignRegion spec, const Json& region, const Facts
   view.operator_namespace = api::OperatorNamespace(ValueAt(region, {"status"}));
   view.nodes = view.Own(facts.nodes);
   view.airlocks = view.Own(facts.airlocks);
+  for (const EvaluationFacts& one : facts.evaluations)
+    if (std::ranges::count(view.airlocks, one.airlock, &AirlockFacts::name) > 0) view.evaluations.push_back(&one);
   view.exempt = {"kube-system", view.operator_namespace};
   view.exempt.insert(view.spec.rules.exempt_namespaces.begin(), view.spec.rules.exempt_namespaces.end());
   FindGoverned(view);

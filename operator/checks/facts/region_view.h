@@ -30,7 +30,8 @@ struct RegionView {
   std::set<std::string> exempt;  // kube-system, the operator's namespace, and spec.exemptNamespaces
   std::vector<const NodeFacts*> nodes;
   std::vector<const AirlockFacts*> airlocks;
-  std::vector<TenantPods> tenants;  // that have pods; those with pods outside first, then by name
+  std::vector<const EvaluationFacts*> evaluations;  // of those airlocks
+  std::vector<TenantPods> tenants;                  // that have pods; those with pods outside first, then by name
   std::map<std::string, std::int64_t> pods_by_node;
   std::int64_t pods = 0, pods_outside = 0;
   // Counted nowhere else. Their node was just deleted, or joined after the nodes were listed.

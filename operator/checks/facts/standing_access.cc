@@ -106,8 +106,10 @@ std::vector<std::string> StaffStandingAccess(const RegionView& region) {
 
 std::vector<std::string> OpenAccess(const RegionView& region) {
   return FindAccess(region, [&](const auto& grant, const auto& subject) {
-    return IsEverybody(subject) ||
-           (IsTenantWithWideAccess(grant, subject, region) && AccountOf(subject).name == "default");
+    // Also in a namespace of no region: every pod there that names no account gets this access.
+    const kube::ObjectKey account = AccountOf(subject);
+    return IsEverybody(subject) || (account.name == "default" && !region.exempt.contains(account.ns) &&
+                                    !region.governed.contains(grant.binding.ns));
   });
 }
 

@@ -20,7 +20,7 @@ bool IsSupportGrant(const access::Grant& grant, const access::RbacSubject& subje
 // These return entries such as "Group support (ClusterRoleBinding admins)".
 // Access of the support staff, or of everybody. RBAC does not show which other groups the staff are in.
 std::vector<std::string> StaffStandingAccess(const RegionView& region);
-// Access of everybody, and cluster-wide access of a tenant's default service account.
+// Access of everybody, and cluster-wide access of the default service account of a namespace that is not exempt.
 std::vector<std::string> OpenAccess(const RegionView& region);
 // Cluster-wide access of any service account in a governed namespace, such as an ingress controller's.
 // `declared` selects the bindings with access::kSharedControllerLabel, or those without it.

@@ -12,8 +12,10 @@ from dataclasses import dataclass
 from green_installation import PROFILE, Installation, own_pod
 
 from lib.api import Object
+from lib.chart import NAMESPACE
 from lib.checks import UNKNOWN, VIOLATED, Results
 from lib.wait import wait_until
+from lib.workloads import pod_spec
 
 Fault = Callable[[Installation, ExitStack], object]
 
@@ -95,10 +97,13 @@ def stop(program: str) -> Fault:
     return fault
 
 
-def operator_stops_in_audit(site: Installation, repair: ExitStack) -> None:
-    region(enforcement="Audit")(site, repair)
-    site.api.wait_for_condition("SovereignRegion", "france", "SelfTested", status="Unknown", reason="NotEnforced")
-    stop("operator")(site, repair)
+def operator_stops_in(mode: str) -> Fault:
+    def fault(site: Installation, repair: ExitStack) -> None:
+        region(enforcement=mode)(site, repair)
+        site.api.wait_for_condition("SovereignRegion", "france", "SelfTested", status="Unknown", reason="NotEnforced")
+        stop("operator")(site, repair)
+
+    return fault
 
 
 def operator_hangs(site: Installation, repair: ExitStack) -> None:
@@ -140,12 +145,20 @@ NEXT_WEEK = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=7)).s
 FRANKFURT = {"topology.kubernetes.io/region": "de-fra", "topology.kubernetes.io/zone": "de-fra-1"}
 OPERATOR_DOWN = ("RempartOperatorDown", "RempartChecksNotReported")
 OPEN_TO_ALL = {"tenant-isolation": VIOLATED, "support-consent": VIOLATED}
+KEYS_LABELS = {"app.kubernetes.io/part-of": "rempart", "app.kubernetes.io/component": "keys"}
+KEYS_WITHOUT_SERVICE = {
+    "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "rempart-keys", "namespace": NAMESPACE, "labels": KEYS_LABELS},
+    "spec": {"replicas": 0, "serviceName": "rempart-keys", "selector": {"matchLabels": KEYS_LABELS},
+             "template": {"metadata": {"labels": KEYS_LABELS}, "spec": pod_spec()}}}
 
 CASES = {
-    "operator_stops_in_audit": Case(operator_stops_in_audit, {"operator": VIOLATED, "region": UNKNOWN}, 1, OPERATOR_DOWN),
+    "operator_stops_in_audit": Case(operator_stops_in("Audit"), {"operator": VIOLATED, "region": UNKNOWN}, 1, OPERATOR_DOWN),
+    "operator_stops_in_warn": Case(operator_stops_in("Warn"), {"operator": VIOLATED, "namespaces": UNKNOWN, "admission-policies": UNKNOWN}, 1,
+                                   OPERATOR_DOWN),
     "binding_is_deleted": Case(binding_is_deleted, {"admission-policies": VIOLATED, "placement": UNKNOWN}, 1, OPERATOR_DOWN),
     "binding_cannot_be_restored": Case(binding_cannot_be_restored, {"admission-policies": VIOLATED, "egress": UNKNOWN}, 1),
-    "profile_is_pruned": Case(profile_is_pruned, {"region": VIOLATED, "placement": UNKNOWN, "own-pods": UNKNOWN, "waves": UNKNOWN}, 1),
+    "profile_is_pruned": Case(profile_is_pruned,
+                              {"region": VIOLATED, "placement": UNKNOWN, "data-in-eu": UNKNOWN, "own-pods": UNKNOWN, "waves": UNKNOWN}, 1),
     "profile_expires_soon": Case(patch("HostingProfile", "own", {"spec": {"expires": NEXT_WEEK}}), {"expiry": VIOLATED}),
     "region_label_is_misspelled": Case(patch("Namespace", "default", {"metadata": {"labels": {"rempart.dev/region": "frnace"}}}),
                                        {"namespaces": VIOLATED, "rules": UNKNOWN}, 1),
@@ -162,7 +175,7 @@ CASES = {
     "image_is_withdrawn": Case(region(images={"released": None}), {"rules": VIOLATED, "staged-updates": VIOLATED, "waves": VIOLATED}),
     "old_policy_allows_more_egress": Case(region(network={"egress": [{"cidr": "10.2.0.0/16"}]}), {"egress": VIOLATED}),
     "unencrypted_class_is_listed": Case(region(storage={"classes": ["encrypted", "plain"]}), {"volume-encryption": VIOLATED}),
-    "old_pod_violates_pod_security": Case(region(podSecurity="Restricted"), {"tenant-isolation": VIOLATED}),
+    "old_pod_violates_pod_security": Case(region(podSecurity="Restricted"), {"tenant-isolation": VIOLATED, "egress": UNKNOWN}),
     "all_service_accounts_are_admins": Case(bind("cluster-admin", "Group", "system:serviceaccounts"), OPEN_TO_ALL),
     "anonymous_edits_a_namespace": Case(bind("edit", "User", "system:anonymous", "acme"), OPEN_TO_ALL),
     "operator_hangs": Case(operator_hangs, {"operator": VIOLATED, "rules": UNKNOWN}, 1, OPERATOR_DOWN),
@@ -182,5 +195,8 @@ CASES = {
     "keys_cannot_be_listed": Case(revoke("list", "tenantkeys"), dict.fromkeys(("key-service", "local-keys", "key-protection"), UNKNOWN), 1,
                                   as_operator=True),
     "tenants_pipeline_is_cluster_admin": Case(bind("cluster-admin", "User", "system:serviceaccount:acme:ci"), {"tenant-isolation": VIOLATED}),
+    "default_account_is_cluster_admin": Case(bind("cluster-admin", "User", "system:serviceaccount:default:default"), {"tenant-isolation": VIOLATED}),
+    "releases_cannot_be_listed": Case(revoke("list", "releases"), {"expiry": UNKNOWN}, as_operator=True),
+    "service_is_pruned": Case(create(KEYS_WITHOUT_SERVICE), {"key-service": VIOLATED, "local-keys": UNKNOWN}, 1),
     "staff_can_read_logs": Case(bind("view", "Group", "support"), {"support-consent": VIOLATED}),
 }

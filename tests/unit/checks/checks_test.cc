@@ -104,6 +104,23 @@ TEST(Checks, AnInstalledKeyServiceMustRunEvenWithoutKeys) {
   EXPECT_EQ(ResultOf(facts, "key-service"), "Holds");
 }
 
+TEST(Checks, TheKeyServiceNeedsAServiceThatSelectsItsPods) {
+  Facts facts = SoundCluster();
+  ComponentFacts& keys = facts.components.emplace_back(Read(ReadComponentFacts, R"({
+    "metadata": {"name": "rempart-keys", "labels": {"app.kubernetes.io/component": "keys"}},
+    "spec": {"serviceName": "rempart-keys", "template": {"metadata": {"labels": {"a": "1", "b": "2"}}}}})"));
+  const auto is_its = [&](std::string_view json) { return IsServiceOf(kube::ParseOnThread(json).value(), keys); };
+  EXPECT_TRUE(is_its(R"({"metadata": {"name": "rempart-keys"}, "spec": {"selector": {"b": "2"}}})"));
+  EXPECT_FALSE(is_its(R"({"metadata": {"name": "rempart-keys"}, "spec": {"selector": {"a": "1", "b": "3"}}})"));
+  EXPECT_FALSE(is_its(R"({"metadata": {"name": "rempart-keys"}, "spec": {}})"));
+  EXPECT_FALSE(is_its(R"({"metadata": {"name": "rempart-keys-metrics"}, "spec": {"selector": {"b": "2"}}})"));
+  EXPECT_EQ(ResultOf(facts, "key-service"), "Violated");
+  keys.has_service = true;
+  EXPECT_EQ(ResultOf(facts, "key-service"), "Holds");
+  facts.unread["services"] = "forbidden";
+  EXPECT_EQ(ResultOf(facts, "key-service"), "Unknown");
+}
+
 TEST(Checks, AKeyServiceForAMisspelledRegionIsAnOutage) {
   Facts facts = SoundCluster();
   facts.heartbeats.clear();
@@ -152,6 +169,36 @@ TEST(Checks, WarnBeforeACertificateExpires) {
   EXPECT_EQ(ResultOf(facts, "expiry", Now() + 1s), "Violated");
 }
 
+TEST(Checks, WarnBeforeAnAcceptedFindingExpires) {
+  const auto with = [](std::string_view patch) {
+    Json release = Json::parse(R"({"metadata": {"name": "web-1"}, "spec": {"airlock": "vendor"},
+      "status": {"state": "RolledOut", "evaluation": {"accepted": [
+        {"id": "CVE-1", "by": "alice", "until": "2026-12-03T00:00:00Z"},
+        {"id": "CVE-1", "by": "bruno", "until": "2027-01-01T00:00:00Z"}]}}})");
+    release.merge_patch(Json::parse(patch));
+    Facts facts = SoundCluster();
+    if (auto read = Read(ReadEvaluationFacts, release.dump())) facts.evaluations.push_back(*std::move(read));
+    return facts;
+  };
+  EXPECT_EQ(ResultOf(with("{}"), "expiry"), "Violated");
+  EXPECT_EQ(ResultOf(with(R"({"status": {"state": "Superseded"}})"), "expiry"), "Holds");
+  EXPECT_EQ(ResultOf(with(R"({"spec": {"airlock": "of-another-region"}})"), "expiry"), "Holds");
+  const char* renewed = R"({"status": {"evaluation": {"accepted": [
+    {"id": "CVE-1", "by": "alice", "until": "2027-01-01T00:00:00Z"},
+    {"id": "CVE-1", "by": "alice", "until": "2026-12-03T00:00:00Z"}]}}})";
+  EXPECT_EQ(ResultOf(with(renewed), "expiry"), "Holds");
+  const Facts expired =
+      with(R"({"status": {"evaluation": null, "conditions": [{"type": "Evaluated", "status": "False"}]}})");
+  EXPECT_THAT(VerdictOf(VerdictsOf(expired), "staged-updates").left_out(),
+              ::testing::Contains(::testing::HasSubstr("no longer passes: web-1")));
+}
+
+TEST(Checks, RulesNameTheKindsThatTheAuditDoesNotList) {
+  for (const char* id : {"rules", "egress"})
+    EXPECT_THAT(VerdictOf(VerdictsOf(SoundCluster()), id).left_out(),
+                ::testing::Contains(::testing::HasSubstr("Traefik")));
+}
+
 TEST(Checks, IsolationFailsWhereRbacLetsEveryPodIn) {
   const auto with = [](const char* ns, const access::RbacSubject& subject) {
     Facts facts = SoundCluster();
@@ -162,6 +209,9 @@ TEST(Checks, IsolationFailsWhereRbacLetsEveryPodIn) {
   EXPECT_EQ(with("", {"Group", "", "system:serviceaccounts:acme"}), "Violated");
   EXPECT_EQ(with("", {"User", "", "system:serviceaccount:acme:default"}), "Violated");
   EXPECT_EQ(with("kube-system", {"ServiceAccount", "acme", "default"}), "Violated");
+  EXPECT_EQ(with("", {"ServiceAccount", "default", "default"}), "Violated");
+  EXPECT_EQ(with("", {"ServiceAccount", "kube-system", "default"}), "Holds");
+  EXPECT_EQ(with("", {"ServiceAccount", "argocd", "controller"}), "Holds");
   EXPECT_EQ(with("acme", {"ServiceAccount", "acme", "default"}), "Holds");
   EXPECT_EQ(with("elsewhere", {"Group", "", "system:authenticated"}), "Holds");
 }

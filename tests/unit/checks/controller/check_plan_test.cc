@@ -47,6 +47,14 @@ TEST(PlanChecks, SwitchingAFeatureOffIsOneEvent) {
   EXPECT_TRUE(Reconcile(facts, Now()).events.empty());
 }
 
+TEST(PlanChecks, FixingAViolationInAuditModeSwitchesNothingOff) {
+  Facts facts = Patched(R"({"spec": {"enforcement": "Audit"}, "status": {"podsOutside": 1}})");
+  EXPECT_EQ(VerdictOf(Reconcile(facts, Now()).verdicts, "placement").result(), CheckResult::kViolated);
+  const CheckPlan fixed = Reconcile(facts, Now(), {{"podsOutside", 0}});
+  EXPECT_EQ(VerdictOf(fixed.verdicts, "placement").result(), CheckResult::kNotConfigured);
+  EXPECT_TRUE(fixed.events.empty());
+}
+
 TEST(PlanChecks, ReplacesADamagedStatus) {
   for (const char* status : {R"({"status": null})", R"({"status": {"checks": 1, "conditions": "x"}})",
                              R"({"status": {"checks": {"time": [], "results": [3]}, "conditions": [1]}})"}) {

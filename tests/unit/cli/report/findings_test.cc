@@ -85,7 +85,7 @@ TEST(ReportFindings, AListThatFailedIsNotTakenForAnEmptyOne) {
 TEST(ReportFindings, WhatTheRegionLeavesOpenIsNotShown) {
   EXPECT_EQ(Open(Patched(R"({"spec": {"images": null}})")), "updates? 14.2.b?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"storage": null}})")), "10.1.a? 19.2.b?");
-  EXPECT_EQ(Open(Patched(R"({"spec": {"podSecurity": "Unmanaged"}})")), "9.7.a?");
+  EXPECT_EQ(Open(Patched(R"({"spec": {"podSecurity": "Unmanaged"}})")), "9.7.a? 12.14.a?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"keys": null}})")), "10.5.c?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"access": null}})")), "9.7.d?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"network": null}})")), "12.14.a?");
@@ -99,7 +99,7 @@ TEST(ReportFindings, AViolationCountsForTheClausesThatItsRuleCites) {
   EXPECT_EQ(Open(Violating("RP-303")), "updates! 14.2.b!");
   EXPECT_EQ(Open(Violating("RP-601")), "keys! 10.5.c!");
   EXPECT_EQ(Open(Violating("RP-508")), "12.14.a!");
-  EXPECT_EQ(Open(Violating("RP-706")), "9.7.a!");
+  EXPECT_EQ(Open(Violating("RP-706")), "9.7.a! 12.14.a?");
   EXPECT_EQ(Open(Violating("RP-712")), "9.7.d!");
   EXPECT_EQ(Open(Violating("RP-103")), "placement? 19.2.b?");
   EXPECT_EQ(Open(Violating("RP-999")), kAllByRules);

@@ -14,6 +14,7 @@ namespace {
 
 constexpr const char* kHeartbeatRegion = "rempart.dev/region";
 constexpr const char* kHeartbeatProblem = "rempart.dev/problem";
+constexpr const char* kHeartbeatWarning = "rempart.dev/warning";
 constexpr const char* kHeartbeatCertificateExpires = "rempart.dev/certificate-expires";
 constexpr const char* kHeartbeatCertificateWarning = "rempart.dev/certificate-warning";
 constexpr std::size_t kMaxHeartbeatName = 253, kMaxHeartbeatProblem = 512;
@@ -32,6 +33,7 @@ Result<Heartbeat> DecodeHeartbeat(kube::View lease) {
     return Fail(Error::Invalid("metadata.name: must be rempart- and the value of the label rempart.dev/heartbeat"));
   read.region = Printable(annotations[kHeartbeatRegion].Str(), kMaxHeartbeatName);
   read.problem = Printable(annotations[kHeartbeatProblem].Str(), kMaxHeartbeatProblem);
+  read.warning = Printable(annotations[kHeartbeatWarning].Str(), kMaxHeartbeatProblem);
 
   auto renewed = ParseTime(spec["renewTime"].Str());
   if (!renewed) return Fail(std::move(renewed).error().While("spec.renewTime"));
@@ -58,6 +60,7 @@ std::string EncodeHeartbeat(const Heartbeat& heartbeat, std::string_view holder)
   // Empty values are sent too. An apply cannot remove an annotation that a restore tool owns.
   lease["metadata"]["annotations"] = {{kHeartbeatRegion, heartbeat.region},
                                       {kHeartbeatProblem, Printable(heartbeat.problem, kMaxHeartbeatProblem)},
+                                      {kHeartbeatWarning, Printable(heartbeat.warning, kMaxHeartbeatProblem)},
                                       {kHeartbeatCertificateExpires, text(heartbeat.certificate_expires)},
                                       {kHeartbeatCertificateWarning, text(heartbeat.certificate_warning)}};
   lease["spec"] = {{"holderIdentity", holder},

@@ -24,6 +24,7 @@ struct Heartbeat {
   std::string region;     // "" if the program serves all regions
   WallTime renewed{}, expires{};
   std::string problem;  // why it cannot serve, such as an unavailable HSM or a shutdown; "" if it can
+  std::string warning;  // what will stop it later, such as a failing archive; "" if nothing is known
   std::optional<WallTime> certificate_expires;  // the first of its TLS certificates to expire
   std::optional<WallTime> certificate_warning;  // from then on, a renewal is overdue
 

@@ -16,6 +16,7 @@ Json StoredLease() {
                           .renewed = kRenewed,
                           .expires = kRenewed + 1min,
                           .problem = "no HSM",
+                          .warning = "the archive fails",
                           .certificate_expires = kRenewed + 2h};
   Json lease = Json::parse(EncodeHeartbeat(written, "host_1"));
   lease["metadata"].update(MetaJson("rempart-keys-france-0", "rempart-system"));
@@ -29,6 +30,7 @@ Result<Heartbeat> ReadWith(const std::string& pointer, const Json& value) {
 TEST(Heartbeat, IsReadAsWrittenAndFreshOnlyAroundItsRenewal) {
   const Heartbeat read = Decoded(StoredLease(), DecodeHeartbeat).value();
   EXPECT_EQ(read.component + " " + read.region + " " + read.problem, "keys france no HSM");
+  EXPECT_EQ(read.warning, "the archive fails");
   EXPECT_TRUE(read.certificate_expires == kRenewed + 2h);
   EXPECT_FALSE(read.certificate_warning);
   EXPECT_TRUE(read.IsFresh(kRenewed + 59s));

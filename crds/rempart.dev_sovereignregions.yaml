@@ -740,6 +740,32 @@ spec:
                     maxLength: 40
                     pattern: ^([1-9][0-9]{0,3}d|([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4})$
                     type: string
+                  quotas:
+                    description: How much of the HSM a namespace may take. At a quota it gets no new key. Its existing keys still work, and at the quota of versions each rotates at most 3 times a day.
+                    items:
+                      properties:
+                        keys:
+                          description: Keys, also those of deleted TenantKeys; 100 if unset.
+                          format: int32
+                          maximum: 1000000
+                          minimum: 1
+                          type: integer
+                        namespace:
+                          description: If unset, the entry applies to each namespace that sets no such quota itself.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        versions:
+                          description: Versions of all those keys; 500 if unset.
+                          format: int32
+                          maximum: 1000000
+                          minimum: 1
+                          type: integer
+                      type: object
+                    maxItems: 1000
+                    type: array
+                    x-kubernetes-list-type: atomic
                   rateLimits:
                     description: Uses of keys beyond a namespace's limit get 429 with Retry-After. Each item of a batch is a use, and each replica of the key service counts its own.
                     items:

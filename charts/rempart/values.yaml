@@ -195,6 +195,8 @@ metrics:
     disabled: []
     # The URL of your copy of the docs folder. Without it, runbook_url is a path in the repository.
     runbookBaseUrl: ""
+    # How long a new key version may wait for its backup before RempartKeysNotBackedUp. For a nightly job: 25.
+    keyBackupGraceHours: 0
   # A ConfigMap for Grafana's dashboard sidecar.
   dashboard:
     enabled: false

@@ -847,6 +847,24 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 128
+                  quotas:
+                    description: >-
+                      How much of the HSM a namespace may take. At a quota it gets no new key. Its existing keys still work, and
+                      at the quota of versions each rotates at most 3 times a day.
+                    type: array
+                    maxItems: 1000
+                    x-kubernetes-list-type: atomic
+                    items:
+                      type: object
+                      properties:
+                        namespace:
+                          description: If unset, the entry applies to each namespace that sets no such quota itself.
+                          type: string
+                          minLength: 1
+                          maxLength: 63
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        keys: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: "Keys, also those of deleted TenantKeys; 100 if unset."}
+                        versions: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: Versions of all those keys; 500 if unset.}
                   rateLimits:
                     description: >-
                       Uses of keys beyond a namespace's limit get 429 with Retry-After. Each item of a batch is a use, and each

@@ -71,6 +71,8 @@ Status KeyService::ChooseKey(RequestContext& context, std::int64_t version) {
                     fmt::format("reuses the name of a deleted key: an admin of the region {} must decide in "
                                 "spec.tenantKeys.returning whether it is the same key",
                                 options_.rules.region));
+    case Answer::kDestroyed:
+      return refuse(Reason::kKeyDisabled, Error::Denied, "has a key that was destroyed: see its status");
     case Answer::kFormerMissing:
     case Answer::kMissing:
       return refuse(Reason::kKeyMissing, Error::Transient, "needs a key that the HSM does not have: see its status");

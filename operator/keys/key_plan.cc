@@ -11,6 +11,7 @@
 #include "operator/api/kstatus.h"
 #include "operator/api/language.h"
 #include "operator/keys/model/key_choice.h"
+#include "operator/keys/model/key_quota.h"
 #include "operator/keys/version_status.h"
 #include "src/base/json_members.h"
 #include "src/kube/status.h"
@@ -156,6 +157,17 @@ Verdict FormerKeyMissing(const KeyObservation& observed, Language language) {
           nullptr};
 }
 
+// The status names the key, so that its destruction can be requested again.
+Verdict CameBack(const KeyChoice& choice, Language language) {
+  return {Verdict::Kind::kStalled, "Destroyed", std::string(api::kKeyRestoredReason),
+          Say(language,
+              "this key was destroyed, but the HSM has it again, probably from a backup; it stays disabled: run "
+              "`kubectl rempart key destroy` again, then create the TenantKey again for a new key",
+              "cette clé a été détruite, mais le HSM l'a de nouveau, sans doute par une sauvegarde ; elle reste "
+              "désactivée : relancez `kubectl rempart key destroy`, puis recréez la TenantKey pour une nouvelle clé"),
+          choice.behind ? nullptr : choice.versions};
+}
+
 // The destruction's own reconciler writes status.destruction.
 Verdict Disabled(const api::TenantKey& key, const KeyChoice& choice, Language language) {
   KeyVersionsPtr stored_key = choice.behind ? nullptr : choice.versions;
@@ -213,7 +225,7 @@ std::string WhyNotRotated(const KeyObservation& observed, std::int64_t latest, L
 
 // A key whose rotation fails still works, so it stays Ready and says so in its reason.
 void PlanRotation(const KeyObservation& observed, WallTime now, Verdict& verdict, KeyPlan& plan) {
-  if (!verdict.versions || observed.key->IsDisabled()) return;
+  if (!verdict.versions || verdict.versions->destroyed || observed.key->IsDisabled()) return;
   plan.next_rotation = NextRotation(*observed.key, *verdict.versions);
   if (!IsRotationDue(*observed.key, *verdict.versions, now)) return;
   const Language language = observed.region ? observed.region->language : Language::kEnglish;
@@ -253,9 +265,13 @@ std::optional<Verdict> EvaluateKey(const KeyObservation& observed, KeyPlan& plan
       return FormerKeyMissing(observed, language);
     case KeyChoice::Answer::kMissing:
       return KeyMissing(language);
+    case KeyChoice::Answer::kDestroyed:
+      return CameBack(choice, language);
     case KeyChoice::Answer::kCreates:
       break;
   }
+  if (observed.creation_error && observed.creation_error->reason == kQuotaExceeded)
+    return Verdict{Verdict::Kind::kStalled, "Pending", kQuotaExceeded, observed.creation_error->message, nullptr};
   if (observed.creation_error) return Unavailable(observed.creation_error->message, language);
   plan.make = true;
   return std::nullopt;

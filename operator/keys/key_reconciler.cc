@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "operator/keys/model/key_quota.h"
 #include "operator/keys/model/signatures.h"
 #include "operator/keys/version_status.h"
 #include "src/base/log.h"
@@ -19,6 +20,8 @@ constexpr std::chrono::seconds kHeadStart{2};
 constexpr std::chrono::hours kMaxRotationWait{1};
 // Each attempt costs the HSM seconds, and waiting for it resets the queue's backoff.
 constexpr std::chrono::minutes kAfterRsaFailure{1};
+// A destruction or the next day makes room. A change of the region's quotas enqueues the key at once.
+constexpr std::chrono::minutes kAboveQuota{1};
 constexpr int kMaxUsesAttempts = 3;
 
 }  // namespace
@@ -81,13 +84,14 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
     if (creation && (plan.make || !creation->waiting)) return creation->outcome;
     outcome = creation ? Result<kube::Outcome>(creation->outcome) : Fail(creation.error());
     if (!creation) {
+      if (creation.error().reason == kQuotaExceeded) outcome = kube::Outcome::Requeue(kAboveQuota);
       observed->creation_error = creation.error();
       plan = PlanKey(*observed, deps_.clock.Now());
     }
   } else if (plan.next_rotation && *plan.next_rotation > now) {
     outcome = kube::Outcome::Requeue(std::min<Duration>(*plan.next_rotation - now, kMaxRotationWait));
   }
-  if (plan.versions && !key->meta.deleting) {
+  if (plan.versions && !plan.versions->destroyed && !key->meta.deleting) {
     for (const LedgerEntry& entry : deps_.journal.NoteKey(*key, plan.versions->id, observed->stored_keys.size() > 1))
       deps_.record(entry);
   }
@@ -169,7 +173,7 @@ Result<KeyReconciler::Creation> KeyReconciler::Create(const api::TenantKeyPtr& k
   if (!label && label.error().kind == ErrorKind::kNotFound) return Creation();
   if (!label && label.error().reason == kStillGenerating)
     return Creation{kube::Outcome::Requeue(kWhileGenerating), true};
-  if (!label && IsRsa(key->algorithm)) {
+  if (!label && IsRsa(key->algorithm) && label.error().reason != kQuotaExceeded) {
     const std::scoped_lock lock(mutex_);
     failed_.insert_or_assign(name, Failure{label.error(), deps_.clock.Mono() + kAfterRsaFailure});
   }

@@ -74,7 +74,8 @@ Status KeyService::CheckReady() const {
     return Fail(Error::Transient("the key service is not ready: its HSM or its ledger is not open yet"));
   if (Status logins = parts_.sessions.CheckReady(); !logins) return logins;
   if (Status disk = ledger_.load()->CheckStalled(); !disk) return disk;
-  return parts_.facts.Current();
+  if (Status current = parts_.facts.Current(); !current) return current;
+  return options_.knows_destructions();
 }
 
 Status KeyService::Ready() {

@@ -54,7 +54,8 @@ struct KeyServiceOptions {
   Rules rules;
   std::chrono::milliseconds login_time{4'000};  // the timeout of a login
   bool may_have_replicas = false;
-  std::function<bool()> low_on_space = [] { return false; };  // the ledger's volume
+  std::function<bool()> low_on_space = [] { return false; };             // the ledger's volume
+  std::function<Status()> knows_destructions = [] { return Status(); };  // see DestructionController::CheckSynced
 };
 
 // Metrics: rempart_keys_uses_total{operation}, rempart_keys_refusals_total{reason}, rempart_keys_failures_total,

@@ -7,6 +7,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "operator/keys/model/key_quota.h"
 #include "operator/keys/model/signatures.h"
 #include "operator/keys/version_status.h"
 #include "src/base/log.h"
@@ -69,6 +70,7 @@ Result<std::optional<KeyLabel>> VersionCreator::Create(api::TenantKeyPtr key, st
     }
     auto label = NextLabel(key, after);
     if (!label || !*label) return label;
+    if (Status allowed = CheckQuotaFor(**label); !allowed) return Fail(std::move(allowed).error());
     if (staged.label.empty()) {
       auto name = Stage(**label, max_wait, progress);
       if (!name) return Fail(std::move(name).error());
@@ -87,6 +89,8 @@ Result<std::optional<KeyLabel>> VersionCreator::Create(api::TenantKeyPtr key, st
     if (Status published = Publish(*claimed, pending); !published)
       log::Warn("a new version is not in its TenantKey's status yet", {{"error", published.error()}});
     deps_.created(pending.label, false);
+    const std::scoped_lock lock(mutex_);
+    if (pending.label.version > 1) rotations_.emplace_back(deps_.clock.Mono(), key->meta.key);
     return label;
   }
   return Fail(Error::Transient("other versions of the key are being created: try again"));
@@ -119,6 +123,7 @@ Result<std::optional<KeyLabel>> VersionCreator::NextLabel(const api::TenantKeyPt
                  1,
                  std::chrono::floor<std::chrono::seconds>(deps_.clock.Now())};
   if (after == 0) return choice->answer == KeyChoice::Answer::kCreates ? std::optional(label) : std::nullopt;
+  if (choice->answer == KeyChoice::Answer::kDestroyed) return Fail(Error::Invalid("the key was destroyed"));
   if (!choice->versions || choice->behind)
     return Fail(Error::Transient(fmt::format(
         "the HSM lacks the latest version of the key {}: restore it before rotating", key->meta.key.ToString())));
@@ -129,6 +134,16 @@ Result<std::optional<KeyLabel>> VersionCreator::NextLabel(const api::TenantKeyPt
     return Fail(Error::Invalid(
         fmt::format("the key has {} versions, which is the limit: create another TenantKey", KeyRing::kMaxVersions)));
   return label;
+}
+
+Status VersionCreator::CheckQuotaFor(const KeyLabel& label) {
+  const kube::ObjectKey name{label.ns, label.name};
+  std::unique_lock lock(mutex_);
+  while (!rotations_.empty() && deps_.clock.Mono() - rotations_.front().first >= std::chrono::days(1))
+    rotations_.pop_front();
+  const auto recent = std::ranges::count_if(rotations_, [&](const auto& one) { return one.second == name; });
+  lock.unlock();
+  return CheckQuota(deps_.own_region().get(), label, deps_.ring.UsageOf(label.ns), static_cast<std::size_t>(recent));
 }
 
 std::optional<PendingVersion> VersionCreator::FindClaim(const api::TenantKey& key) {

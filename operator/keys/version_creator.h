@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -40,6 +41,7 @@ struct VersionCreatorDeps {
   std::function<bool()> has_other_replicas;
   // A version exists. `abandoned`: by another caller's claim, so nobody else records it.
   std::function<void(const KeyLabel& label, bool abandoned)> created;
+  std::function<RegionPtr()> own_region = [] { return nullptr; };  // for its quotas
 };
 
 // Owned by the application. Thread-safe.
@@ -55,8 +57,8 @@ class VersionCreator {
   Result<std::optional<KeyLabel>> CreateAfter(const api::TenantKeyPtr& key, std::int64_t latest) {
     return Create(key, latest);
   }
-  // Waits up to 20 seconds for an RSA key, and calls `progress` meanwhile. Errors: kInvalid (too many versions, or the
-  // HSM lacks the algorithm), kNotFound (the TenantKey is gone); others are worth a retry.
+  // Waits up to 20 seconds for an RSA key, and calls `progress` meanwhile. Errors: kInvalid (too many versions, a
+  // quota, or the HSM lacks the algorithm), kNotFound (the TenantKey is gone); others are worth a retry.
   Result<KeyLabel> Rotate(const api::TenantKeyPtr& key, const std::function<void()>& progress = {});
   // Completes the claim that a replica left in the status, or withdraws it if its key is lost.
   Status CompleteAbandoned(const api::TenantKeyPtr& key, const PendingVersion& pending);
@@ -69,6 +71,7 @@ class VersionCreator {
                                          Duration max_wait = {}, const std::function<void()>& progress = {});
   Result<std::string> Stage(const KeyLabel& label, Duration max_wait, const std::function<void()>& progress);
   Result<std::optional<KeyLabel>> NextLabel(const api::TenantKeyPtr& key, std::optional<std::int64_t> after);
+  Status CheckQuotaFor(const KeyLabel& label);
   std::optional<PendingVersion> FindClaim(const api::TenantKey& key);
   Result<api::TenantKeyPtr> Claim(const api::TenantKey& key, const PendingVersion& pending);
   Result<bool> Rename(const PendingVersion& pending);
@@ -80,6 +83,7 @@ class VersionCreator {
   std::mutex mutex_;
   // Claims that an outdated CRD pruned, by the TenantKey's uid. Guarded by mutex_.
   std::map<std::string, PendingVersion> pruned_;
+  std::deque<std::pair<MonoTime, kube::ObjectKey>> rotations_;  // of the last day, the oldest first; guarded by mutex_
 };
 
 }  // namespace rempart::keys

@@ -246,6 +246,18 @@ alerts:
     - keys-0 rempart_keys_failures_total: 0 50 100x70
     - keys-0 rempart_keys_failures_total: 0+1x90
       keys-0 rempart_keys_operation_seconds_count{operation="encrypt"}: 0+6000x90
+  RempartKeysMissing:
+    fires: [{keys-1 rempart_keys_missing: 0 2x90}]
+    quiet: [{keys-0 rempart_keys_missing: 1 1 0x70}]
+  RempartKeysNotBackedUp:
+    minutes: 35
+    fires: [{keys-0 rempart_keys_versions_without_backup: 1x90, keys-0 rempart_keys_backup_lag_seconds: 0+60x90}]
+    quiet: [{keys-0 rempart_keys_versions_without_backup: 1x10 0x70, keys-0 rempart_keys_backup_lag_seconds: 0+60x10 0x70}]
+  RempartKeyServiceAtRisk:
+    fires:
+    - keys-1 rempart_keys_at_risk{cause="hsm"}: 1x90
+    quiet:
+    - keys-0 rempart_keys_at_risk{cause="archive"}: 1x5 0x70
   RempartKeyDestructionScheduled:
     fires:
     - keys-0 rempart_keys_destructions{phase="Scheduled"}: 1x90

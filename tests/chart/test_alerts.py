@@ -68,6 +68,11 @@ def test_alerts_follow_the_audit_interval_and_the_kms_job() -> None:
     assert '{job="own"}' in alerts["RempartKMSPluginDown"]["expr"], "metrics.kms.job is ignored"
 
 
+def test_backup_alert_waits_for_its_grace_period() -> None:
+    values = {"keys": ON | {"region": "france"}, "metrics": {"prometheusRule": ON | {"keyBackupGraceHours": 25}}}
+    assert ">= 90000)" in alerts_of(render(values=values))["RempartKeysNotBackedUp"]["expr"]
+
+
 def test_dashboard_has_consistent_ids_layout_and_variables(objects: list[Object]) -> None:
     """Grafana loads a dashboard with these faults, and then moves, drops or empties panels."""
     dashboard = dashboard_of(objects)

@@ -321,6 +321,10 @@ metrics.prometheusRule.runbookBaseUrl:
   with: {metrics: {prometheusRule: {enabled: true}}}
   good: ["https://git.example/rempart/blob/main/docs/"]
   bad: [git.example/docs, "https://git.example/docs#top"]
+metrics.prometheusRule.keyBackupGraceHours:
+  with: {keys: {enabled: true, region: france}, metrics: {prometheusRule: {enabled: true}}}
+  good: [25]
+  bad: [25h, -1]
 metrics.dashboard.enabled:
   good: [true]
   bad: ["true"]

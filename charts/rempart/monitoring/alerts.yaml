@@ -190,6 +190,25 @@ keys:
   severity: critical
   summary: Key requests fail.
   description: The HSM, the ledger or the API server is unavailable to {{ $labels.pod }}.
+- alert: RempartKeysMissing
+  expr: max(rempart_keys_missing{<keys>}) > 0
+  for: 5m
+  severity: critical
+  summary: The HSM lacks tenants' keys.
+  description: "{{ $value }} TenantKeys cannot decrypt all their data. Keep your backups, and restore one."
+- alert: RempartKeysNotBackedUp
+  expr: >-
+    max(rempart_keys_versions_without_backup{<keys>} > 0 and rempart_keys_backup_lag_seconds{<keys>} >= <keyBackupGrace>)
+  for: 30m
+  severity: warning
+  summary: Keys have no backup.
+  description: "{{ $value }} key versions exist only on the key service's volume."
+- alert: RempartKeyServiceAtRisk
+  expr: max by (pod, cause) (rempart_keys_at_risk{<keys>}) == 1
+  for: 15m
+  severity: warning
+  summary: Something will stop the key service later.
+  description: "{{ $labels.pod }} has a problem with its {{ $labels.cause }}. `kubectl rempart status` names it."
 - alert: RempartKeyDestructionScheduled
   expr: max(rempart_keys_destructions{<keys>, phase="Scheduled"}) > 0
   for: 5m

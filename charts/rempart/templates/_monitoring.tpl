@@ -45,6 +45,7 @@
 {{- end -}}
 {{- if gt (int .Values.replicas) 1 }}{{ $_ := set $all "operatorReplicas" (toString .Values.replicas) }}{{ end -}}
 {{- if gt (int $keys.replicas) 1 }}{{ $_ := set $all "keysReplicas" (toString $keys.replicas) }}{{ end -}}
+{{- $_ := set $all "keyBackupGrace" (mul 3600 (int (.Values.metrics.prometheusRule).keyBackupGraceHours) | toString) -}}
 {{- with include "rempart.auditMaxAge" . }}{{ $_ := set $all "auditMaxAge" . }}{{ end -}}
 {{- toYaml $all -}}
 {{- end -}}

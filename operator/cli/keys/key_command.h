@@ -1,8 +1,9 @@
-// `kubectl rempart key`: the arguments of its subcommands, and `backup` and `restore`. One thread.
+// `kubectl rempart key`: the arguments of its subcommands. One thread.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/keys/key_service_client.h"
@@ -17,14 +18,16 @@ struct KeyArguments {
   std::string action;  // the subcommand
   ServiceArguments service;
   std::string file;
-  bool force = false;
+  std::string verify;                     // `backup --verify`
+  std::vector<std::string> certificates;  // `restore --destroyed`
+  bool force = false, undo = false, replaced = false;
   std::string ns, key, since = "1h", format = "table", timeout = "60s";
   bool all_namespaces = false;
   std::int64_t version = 0;
 };
 CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments);
 
-// Exit code 0: done. 1: `uses` lacks a replica's records, `backup` kept the existing file, or a change is not
+// Exit code 0: done. 1: `uses` lacks a replica's records, a backup lacks keys, or a change is not
 // confirmed. 2: not done.
 CommandResult RunKeyCommand(const KeyArguments& arguments, const KeyCommandDeps& deps);
 

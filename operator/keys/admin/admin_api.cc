@@ -15,6 +15,7 @@
 #include "operator/keys/admin/backup_service.h"
 #include "operator/keys/admin/folder_entries.h"
 #include "operator/keys/admin/ledger_files.h"
+#include "operator/keys/admin/staged_restore.h"
 #include "operator/keys/admin/use_scan.h"
 #include "operator/keys/model/fair_queue.h"
 #include "src/base/json_members.h"
@@ -51,7 +52,7 @@ Result<Json> ReadAdminParameters(std::string_view line, const std::vector<std::s
       return Fail(Error::Invalid("unknown parameter " + Printable(name, 64) + ": use the plugin of this release"));
     const bool is_count = name == "size" || name == "offset";
     const bool fits = is_count ? value.is_number_unsigned() && value.get<std::uint64_t>() <= INT64_MAX / 2
-                               : (name == "force" ? value.is_boolean() : value.is_string());
+                               : (name == "force" || name == "restart" ? value.is_boolean() : value.is_string());
     if (!fits) return Fail(Error::Invalid("the parameter " + name + " has the wrong type or is out of range"));
   }
   return json;
@@ -63,6 +64,24 @@ http::ServiceReply AdminJsonReply(const Json& body) {
 
 http::ServiceReply AdminBytesReply(std::string bytes) {
   return {.content_type = "application/octet-stream", .body = std::move(bytes)};
+}
+
+Result<http::ServiceReply> AdminEmptyReply(Status done) {
+  return done ? Result<http::ServiceReply>(AdminJsonReply(Json::object())) : Fail(std::move(done).error());
+}
+
+BackupPiece PieceOf(const AdminCall& call) {
+  return {.sha256 = MemberText(call.parameters, "sha256"),
+          .size = call.parameters.value("size", std::uint64_t{0}),
+          .offset = call.parameters.value("offset", std::uint64_t{0}),
+          .bytes = call.payload};
+}
+
+Json ReportJson(const BackupReport& report) {
+  return {{"created", FormatTime(report.created)},
+          {"versions", report.labels.size()},
+          {"missing", report.missing},
+          {"destroyed", report.destroyed}};
 }
 
 int AdminStatusOf(const Error& error) {
@@ -111,9 +130,15 @@ class AdminApi::Routes {
       RegionPermission permission;
       std::vector<std::string_view> parameters;
     };
-    static const std::array<Route, 5> kRoutes{{
+    static const std::array<Route, 11> kRoutes{{
         {"backup", &Routes::Backup, kBackupPermission, {}},
         {"restore", &Routes::Restore, kRestorePermission, {"sha256", "size", "offset", "force"}},
+        {"saved", &Routes::Saved, kBackupPermission, {"sha256"}},
+        {"verify", &Routes::Verify, kBackupPermission, {"sha256", "size", "offset"}},
+        {"destroyed", &Routes::Destroyed, kRestorePermission, {"restart"}},
+        {"undo", &Routes::Undo, kRestorePermission, {}},
+        {"replaced", &Routes::Replaced, kBackupPermission, {"path"}},
+        {"remove", &Routes::Remove, kRestorePermission, {"path", "sha256"}},
         {"files", &Routes::Files, kLedgerPermission, {}},
         {"file", &Routes::File, kLedgerPermission, {"path", "offset"}},
         {"uses", &Routes::Uses, kLedgerPermission, {"namespace", "key", "since", "cursor"}},
@@ -186,8 +211,8 @@ class AdminApi::Routes {
     return {{"replica", options_.replica}, {"replicas", all}};
   }
 
-  Result<http::ServiceReply> Backup(const AdminCall& call) {
-    auto bytes = backups_.Take(call.progress);
+  // Keys leave the service only with a record.
+  Result<http::ServiceReply> HandOut(const AdminCall& call, Result<std::string> bytes) {
     if (!bytes) return Fail(std::move(bytes).error());
     call.progress();
     if (const Status recorded = deps_.record(EntryOf(call, "backup", "sha256:" + crypto::Sha256Hex(*bytes))); !recorded)
@@ -195,22 +220,63 @@ class AdminApi::Routes {
     return AdminBytesReply(*std::move(bytes));
   }
 
+  Result<http::ServiceReply> Backup(const AdminCall& call) { return HandOut(call, backups_.Take(call.progress)); }
+
+  Result<http::ServiceReply> Saved(const AdminCall& call) {
+    return AdminEmptyReply(backups_.NoteSaved(MemberText(call.parameters, "sha256")));
+  }
+
+  Result<http::ServiceReply> Verify(const AdminCall& call) {
+    const auto report = backups_.Verify(PieceOf(call), call.progress);
+    if (!report) return Fail(report.error());
+    if (!*report) return AdminEmptyReply({});
+    RecordOrLog(EntryOf(call, "backup-verified", "sha256:" + (*report)->sha256));
+    return AdminJsonReply(ReportJson(**report));
+  }
+
+  Result<http::ServiceReply> Destroyed(const AdminCall& call) {
+    if (Status noted = backups_.NoteDestroyed(call.payload); !noted) return Fail(std::move(noted).error());
+    RecordOrLog(EntryOf(call, "destructions-imported", "sha256:" + crypto::Sha256Hex(call.payload)));
+    if (call.parameters.value("restart", false)) deps_.restart();
+    return AdminJsonReply(AboutReplicas());
+  }
+
+  http::ServiceReply RestartWith(const AdminCall& call, const BackupReport& report) {
+    call.progress();
+    RecordOrLog(EntryOf(call, "restore", "sha256:" + report.sha256));
+    log::Warn("a backup was staged; restarting to restore it",
+              {{"account", call.caller.ns + "/" + call.caller.service_account}, {"sha256", report.sha256}});
+    deps_.restart();
+    Json answer = ReportJson(report);
+    answer["staged"] = true;
+    return AdminJsonReply(answer);
+  }
+
   Result<http::ServiceReply> Restore(const AdminCall& call) {
-    const RestorePiece piece{.sha256 = MemberText(call.parameters, "sha256"),
-                             .size = call.parameters.value("size", std::uint64_t{0}),
-                             .offset = call.parameters.value("offset", std::uint64_t{0}),
-                             .bytes = call.payload,
-                             .force = call.parameters.value("force", false)};
-    const auto staged = backups_.Receive(piece, call.progress);
-    if (!staged) return Fail(staged.error());
-    if (*staged) {
-      call.progress();
-      RecordOrLog(EntryOf(call, "restore", "sha256:" + piece.sha256));
-      log::Warn("a backup was staged; restarting to restore it",
-                {{"account", call.caller.ns + "/" + call.caller.service_account}, {"sha256", piece.sha256}});
-      deps_.restart();
-    }
-    return AdminJsonReply({{"staged", *staged}});
+    const auto report = backups_.Restore(PieceOf(call), call.parameters.value("force", false), call.progress);
+    if (!report) return Fail(report.error());
+    return *report ? RestartWith(call, **report) : AdminJsonReply({{"staged", false}});
+  }
+
+  Result<http::ServiceReply> Undo(const AdminCall& call) {
+    const auto report = backups_.Undo(call.progress);
+    if (!report) return Fail(report.error());
+    return RestartWith(call, *report);
+  }
+
+  Result<http::ServiceReply> Replaced(const AdminCall& call) {
+    if (const std::string name = MemberText(call.parameters, "path"); !name.empty())
+      return HandOut(call, backups_.ReadReplaced(name));
+    const auto names = ListReplacedTokens(options_.state_dir);
+    if (!names) return Fail(names.error());
+    return AdminJsonReply({{"files", *names}});
+  }
+
+  Result<http::ServiceReply> Remove(const AdminCall& call) {
+    const std::string sha256 = MemberText(call.parameters, "sha256");
+    Status removed = backups_.RemoveReplaced(MemberText(call.parameters, "path"), sha256);
+    if (removed) RecordOrLog(EntryOf(call, "replaced-token-removed", "sha256:" + sha256));
+    return AdminEmptyReply(std::move(removed));
   }
 
   Result<http::ServiceReply> Files(const AdminCall& call) {

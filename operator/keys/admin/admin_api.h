@@ -5,11 +5,13 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "operator/keys/admin/backup_loss.h"
 #include "operator/keys/admin/token_backup.h"
 #include "operator/keys/ledger/ledger.h"
 #include "src/base/clock.h"
@@ -37,8 +39,11 @@ struct AdminDeps {
   std::function<Status(LedgerEntry)> record;
   // Runs the function while no key is being created, also if the HSM is not open.
   std::function<void(const std::function<void()>&)> while_unchanged;
-  std::function<Result<bool>()> has_tenant_keys;           // an error while the HSM's keys are not listed
-  std::function<std::optional<KeyInventory>()> inventory;  // nothing while the HSM is unavailable
+  std::function<Result<bool>()> has_tenant_keys;  // an error while the HSM's keys are not listed
+  std::function<ExpectedKeys()> expected_keys;    // must not wait for the HSM
+  // Opens a copy of the backup with the service's PIN, and returns the labels of the tenants' key versions that work.
+  // One call at a time. Errors: kInvalid if the backup is at fault.
+  std::function<Result<std::set<std::string>>(const TokenBackup&)> open_backup;
   std::function<std::optional<WallTime>(const std::string& ns)> namespace_created;  // nothing: no such namespace
   std::function<std::vector<int>()> replicas;                                       // ordinals; may be empty
   std::function<void()> restart;  // asks the service to stop and start again; returns at once

@@ -4,12 +4,20 @@
 // newline, and the payload if any. The token is not in a header because the API server's proxy drops Authorization.
 // An error is a metav1.Status, so that it reads like one of the API server.
 //
-//   route    parameters                               answer
+//   route      parameters                             answer
 //   backup                                            the backup file
-//   restore  sha256, size, offset, force; a piece     {staged}
+//   saved      sha256 of a backup that is on disk     {}
+//   verify     sha256, size, offset; a piece          {}, and after the last piece a BackupReport
+//   destroyed  restart; a label on each line          {replica, replicas}
+//   restore    sha256, size, offset, force; a piece   {staged}, and after the last piece a BackupReport
+//   undo                                              {staged} and a BackupReport
+//   replaced   path, or nothing                       a token that a restore replaced, or {files: [path]}
+//   remove     path, sha256 of such a token           {}
 //   files                                             {replica, replicas, files: [{path, size}]}
-//   file     path, offset                             up to kExportPiece bytes; none at the end
-//   uses     namespace, key, since, cursor            {replica, replicas, records, cursor?, prunedBefore?}
+//   file       path, offset                           up to kExportPiece bytes; none at the end
+//   uses       namespace, key, since, cursor          {replica, replicas, records, cursor?, prunedBefore?}
+//
+// A BackupReport is {created, versions, missing: [text], destroyed: [text]}.
 #pragma once
 
 #include <cstddef>

@@ -2,19 +2,62 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "operator/keys/model/key_label.h"
 
 namespace rempart::keys {
+namespace {
+
+std::set<std::string> KeyIdsOf(const std::set<std::string>& labels) {
+  std::set<std::string> ids;
+  for (const std::string& label : labels) ids.insert(KeyIdOf(label));
+  ids.erase("");
+  return ids;
+}
+
+std::vector<std::string> FirstLines(std::vector<std::string> lines) {
+  constexpr std::size_t kMaxLines = 50;
+  if (const std::size_t all = lines.size(); all > kMaxLines) {
+    lines.resize(kMaxLines);
+    lines.push_back(fmt::format("and {} more", all - kMaxLines));
+  }
+  return lines;
+}
+
+}  // namespace
+
+std::vector<std::string> KeysMissingFrom(const std::set<std::string>& labels, const ExpectedKeys& expected) {
+  std::vector<NeededVersions> needed = expected.needed;
+  for (const std::string& text : expected.labels) {
+    if (const auto label = ReadKeyLabel(text))
+      needed.push_back({{label->ns, label->name}, label->key_uid, label->version, label->version});
+  }
+  const std::set<std::string> destroyed = KeyIdsOf(expected.destroyed);
+  std::erase_if(needed, [&](const NeededVersions& one) { return destroyed.contains(KeyIdOf(one.name, one.key_uid)); });
+  std::vector<std::string> missing = DescribeMissingKeys(needed, labels);
+  if (!expected.problem.empty()) missing.insert(missing.begin(), "possibly any key: " + expected.problem);
+  return FirstLines(std::move(missing));
+}
+
+std::vector<std::string> DestroyedKeysIn(const std::set<std::string>& labels, const ExpectedKeys& expected) {
+  const std::set<std::string> destroyed = KeyIdsOf(expected.destroyed);
+  std::vector<std::string> names;
+  for (const std::string& id : KeyIdsOf(labels))
+    if (destroyed.contains(id)) names.push_back(id.substr(0, id.rfind('/')));
+  return FirstLines(std::move(names));
+}
 
 std::vector<std::string> KeysLostByReplacing(const TokenBackup& existing, const TokenBackup& replacement) {
   std::vector<std::string> lost;
   if (existing.inventory && replacement.inventory) {
+    const std::set<std::string> destroyed = KeyIdsOf(replacement.inventory->destroyed);
     for (const std::string& text : existing.inventory->keys) {
-      if (replacement.inventory->keys.contains(text) || replacement.inventory->destroyed.contains(text)) continue;
+      if (replacement.inventory->keys.contains(text) || destroyed.contains(KeyIdOf(text))) continue;
       const auto label = ReadKeyLabel(text);
       lost.push_back(label ? fmt::format("{}/{} version {}", label->ns, label->name, label->version) : text);
     }
-    return lost;
+    return FirstLines(std::move(lost));
   }
   if (existing.inventory && !existing.inventory->keys.empty())
     return {"possibly all: the key service could not list its keys, so the token may be damaged"};
@@ -24,7 +67,7 @@ std::vector<std::string> KeysLostByReplacing(const TokenBackup& existing, const 
     if (kept == replacement.files.end() || kept->second.size() < content.size())
       lost.push_back("the token's object " + name);
   }
-  return lost;
+  return FirstLines(std::move(lost));
 }
 
 }  // namespace rempart::keys

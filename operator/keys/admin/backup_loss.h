@@ -1,14 +1,28 @@
-// Decides whether replacing one backup with another would lose keys. Pure; any thread.
+// Decides whether a backup lacks keys, and whether replacing one backup with another would lose keys. Pure; any thread.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
 #include "operator/keys/admin/token_backup.h"
+#include "operator/keys/model/expected_keys.h"
 
 namespace rempart::keys {
 
-// Describes each key version that `existing` has and `replacement` lacks, except those destroyed on purpose.
+// The keys that a complete backup has, as far as the key service knows.
+struct ExpectedKeys {
+  std::vector<NeededVersions> needed;  // by TenantKeys
+  std::set<std::string> labels;        // in the HSM, also of deleted TenantKeys
+  std::set<std::string> destroyed;     // labels; those keys are not expected
+  std::string problem;                 // why more may be expected; "" if this is all
+};
+
+// These two describe keys for people, in at most 51 lines. `labels`: the versions that work in a backup.
+std::vector<std::string> KeysMissingFrom(const std::set<std::string>& labels, const ExpectedKeys& expected);
+std::vector<std::string> DestroyedKeysIn(const std::set<std::string>& labels, const ExpectedKeys& expected);
+
+// Likewise describes each key version that `existing` has and `replacement` lacks, except those destroyed on purpose.
 // If `existing` has no inventory, every object of the token counts, because labels are encrypted in its files.
 // The texts come from the backups: print them through Printable.
 std::vector<std::string> KeysLostByReplacing(const TokenBackup& existing, const TokenBackup& replacement);

@@ -8,10 +8,12 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "operator/keys/admin/folder_entries.h"
 #include "operator/keys/admin/token_backup.h"
 #include "src/base/log.h"
 #include "src/base/read_file.h"
@@ -46,31 +48,14 @@ Status MoveTree(const std::string& from, const std::string& to) {
   return RestoreStep("move", from, error);
 }
 
-Status WriteTokenContent(const std::string& folder, const TokenContent& files) {
-  namespace fs = std::filesystem;
-  std::error_code error;
-  fs::create_directories(folder, error);
-  if (!error) fs::permissions(folder, fs::perms::owner_all, error);
-  if (error) return RestoreStep("create", folder, error);
-  for (const auto& [name, content] : files) {
-    const std::string path = fmt::format("{}/{}", folder, name);
-    std::ofstream file(path, std::ios::binary);
-    file << content;
-    file.close();
-    if (!file) return RestoreStep("write", path, {errno == 0 ? EIO : errno, std::generic_category()});
-    fs::permissions(path, fs::perms::owner_read | fs::perms::owner_write, error);
-    if (error) return RestoreStep("set the mode of", path, error);
-  }
-  return SyncVolume(folder);
-}
-
 // Done here and not when the backup is staged: only now is it certain that no further key is created.
 Status KeepReplacedToken(const std::string& state_dir, const std::string& token_folder, const std::string& name,
                          const TokenBackup& restored) {
   const std::string path = token_folder + "/" + name;
   auto files = ReadTokenContent(path);
   if (!files) return Fail(std::move(files).error());
-  if (*files == restored.files) return {};  // an attempt before a crash put it there
+  if (*files == restored.files) return {};        // an attempt before a crash put it there
+  if (CountTokenObjects(*files) == 0) return {};  // the init container made it after a crash; it is nothing to undo to
   std::error_code error;
   const auto changed = std::filesystem::last_write_time(path, error);
   if (error) return RestoreStep("stat", path, error);
@@ -98,6 +83,7 @@ Status ReplaceToken(const std::string& state_dir, const std::string& token_folde
     replaced->push_back(backup.folder);  // the same token, with a damaged description
 
   if (Status written = WriteTokenContent(fresh, backup.files); !written) return written;
+  if (Status synced = SyncVolume(fresh); !synced) return synced;
   for (const std::string& name : *replaced) {
     if (Status kept = KeepReplacedToken(state_dir, token_folder, name, backup); !kept) return kept;
     if (Status moved = MoveTree(fmt::format("{}/{}", token_folder, name), fmt::format("{}/old-{}", work, name)); !moved)
@@ -121,6 +107,36 @@ Status ApplyBackup(const std::string& state_dir, const std::string& token_folder
 
 }  // namespace
 
+Status WriteTokenContent(const std::string& folder, const TokenContent& files) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  fs::create_directories(folder, error);
+  if (!error) fs::permissions(folder, fs::perms::owner_all, error);
+  if (error) return RestoreStep("create", folder, error);
+  for (const auto& [name, content] : files) {
+    const std::string path = fmt::format("{}/{}", folder, name);
+    std::ofstream file(path, std::ios::binary);
+    file << content;
+    file.close();
+    if (!file) return RestoreStep("write", path, {errno == 0 ? EIO : errno, std::generic_category()});
+    fs::permissions(path, fs::perms::owner_read | fs::perms::owner_write, error);
+    if (error) return RestoreStep("set the mode of", path, error);
+  }
+  return {};
+}
+
+Result<std::vector<std::string>> ListReplacedTokens(const std::string& state_dir) {
+  auto names = FolderEntries(state_dir);
+  if (!names) return names;
+  std::erase_if(*names,
+                [](const auto& name) { return !name.starts_with("replaced-token-") || !name.ends_with(".backup"); });
+  std::ranges::sort(*names, std::greater(), [&](const std::string& name) {
+    std::error_code ignored;
+    return std::filesystem::last_write_time(state_dir + "/" + name, ignored);
+  });
+  return names;
+}
+
 Status StageRestore(const std::string& state_dir, std::string_view backup) {
   return WriteFile(state_dir + kStagedBackup, backup);
 }
@@ -130,7 +146,12 @@ Status ApplyStagedRestore(const std::string& state_dir, const std::string& token
   const auto bytes = ReadFile(staged, kMaxBackupBytes);
   if (!bytes) return bytes.error().kind == ErrorKind::kNotFound ? Status() : Fail(bytes.error());
   const auto backup = DecodeBackup(*bytes);
-  if (!backup) return Fail(Error(backup.error()).While("restore " + staged + " (remove it to cancel the restore)"));
+  if (!backup) {
+    // It is only a copy of the admin's file, and nobody could remove it from a pod that does not start.
+    log::Error("the staged backup is damaged, so the restore is cancelled; run `kubectl rempart key restore` again",
+               {{"error", backup.error()}});
+    return RemoveTree(staged);
+  }
   if (Status applied = ApplyBackup(state_dir, token_folder, *backup); !applied)
     return Fail(std::move(applied).error().While("restore " + staged));
   log::Info("the token was restored from a backup",

@@ -120,6 +120,7 @@ Result<std::string> EncodeBackup(const TokenBackup& backup) {
     json["keys"] = inventory->keys;
     json["destroyed"] = inventory->destroyed;
   }
+  if (!backup.missing.empty()) json["missing"] = backup.missing;
   Json& files = json["files"];
   for (const auto& [name, content] : backup.files) files[name] = crypto::EncodeBase64(content);
   auto bytes = zstd::Compress(json.dump(-1, ' ', false, Json::error_handler_t::replace));
@@ -144,6 +145,7 @@ Result<TokenBackup> DecodeBackup(std::string_view bytes) {
                      .label = MemberText(*json, "token"),
                      .folder = MemberText(*json, "folder"),
                      .inventory = DecodeInventory(*json)};
+  for (const Json& text : ValueAt(*json, {"missing"})) backup.missing.push_back(TextOrEmpty(text));
   const auto created = ParseTime(MemberText(*json, "created"));
   if (!created) return BadBackup("created is not a time");
   backup.created = *created;

@@ -33,7 +33,8 @@ struct TokenBackup {
   WallTime created{};
   std::string folder;  // the token's own, in SoftHSM's directories.tokendir
   TokenContent files;
-  std::optional<KeyInventory> inventory;  // absent in older backups, and if the HSM was unavailable
+  std::optional<KeyInventory> inventory;  // absent in older backups, and if the token did not open
+  std::vector<std::string> missing;       // describes the keys that the token should have had; see KeysMissingFrom
   bool operator==(const TokenBackup&) const = default;
 };
 

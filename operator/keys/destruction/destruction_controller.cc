@@ -61,10 +61,20 @@ void DestructionController::RequestResync() {
 void DestructionController::SetUnavailable(const std::string& why) {
   {
     const std::scoped_lock lock(mutex_);
+    synced_ = true;
     if (std::exchange(unavailable_, why) == why) return;
   }
   if (!why.empty()) log::Warn("keys cannot be destroyed; all else works", {{"reason", why}});
   RequestResync();
+}
+
+Status DestructionController::CheckSynced() const {
+  return synced_ ? Status() : Fail(Error::Transient("the key service has not listed the KeyDestructions yet"));
+}
+
+bool DestructionController::AwaitSynced(const std::stop_token& stop) {
+  std::unique_lock lock(mutex_);
+  return changed_.wait(lock, stop, [this] { return unavailable_.has_value(); });
 }
 
 void DestructionController::Run(const std::stop_token& stop) {
@@ -76,10 +86,9 @@ void DestructionController::Run(const std::stop_token& stop) {
                             reconciler_.approvals, std::move(options));
   const std::jthread watching([&] { reflector.Run(stop); });
   const std::stop_callback wake(stop, [this] { RequestResync(); });
-  {
-    std::unique_lock lock(mutex_);
-    if (!changed_.wait(lock, stop, [this] { return unavailable_.has_value(); })) return;
-  }
+  if (!AwaitSynced(stop)) return;
+  reconciler_.CheckForRestore(stop);
+  if (stop.stop_requested()) return;  // the next process checks again
   MonoTime next_tick{}, next_resync{};
   while (!stop.stop_requested()) {
     const MonoTime now = deps_.clock.Mono();

@@ -4,6 +4,7 @@
 // Start reading at destruction_plan.h. Metric: rempart_keys_destructions{phase}.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <map>
 #include <mutex>
@@ -25,6 +26,9 @@ class DestructionController {
 
   // Blocks until stopped. Call it once `deps.facts` is synced.
   void Run(const std::stop_token& stop);
+  // Until then the key ring may not know all destroyed keys, so no key may be used. Errors: kTransient.
+  Status CheckSynced() const;
+  bool AwaitSynced(const std::stop_token& stop);  // false if it is stopped first
   // The ledger outlives Run.
   void Open(SigningLedger ledger);
   // A version of this name appeared in the HSM, or disappeared.
@@ -48,6 +52,7 @@ class DestructionController {
   DestructionReconciler reconciler_;
   std::map<kube::ObjectKey, Failure> failures_;
 
+  std::atomic<bool> synced_ = false;  // the watch has succeeded, or KeyDestructions are unavailable
   std::mutex mutex_;
   std::condition_variable_any changed_;
   // All guarded by mutex_.

@@ -5,6 +5,10 @@
 #include <system_error>
 #include <utility>
 
+#include "operator/keys/destruction/known_destructions.h"
+#include "operator/keys/destruction/restore_detection.h"
+#include "operator/keys/model/key_label.h"
+#include "operator/keys/model/label_file.h"
 #include "src/base/log.h"
 #include "src/base/read_file.h"
 #include "src/base/write_file.h"
@@ -46,6 +50,18 @@ DestructionFiles::DestructionFiles(std::string state_dir) : state_dir_(std::move
     if (DestructionRecords records = ReadOrForget(path, DecodeRecords); !records.empty())
       records_[{stem.substr(0, dot), stem.substr(dot + 1)}] = std::move(records);
   }
+  copied_ = HasCopiedMarker(state_dir_ + "/" + kRecordsFolder);
+  AddDestroyedKeysFile();
+}
+
+void DestructionFiles::AddDestroyedKeysFile() {
+  const auto labels = ReadLabelFile(state_dir_ + kDestroyedKeysFile);
+  if (!labels) return log::Error("cannot read the list of destroyed keys", {{"error", labels.error()}});
+  std::map<kube::ObjectKey, std::vector<std::string>> by_name;
+  for (const std::string& text : *labels) {
+    if (const auto label = ReadKeyLabel(text)) by_name[{label->ns, label->name}].push_back(text);
+  }
+  for (const auto& [name, own] : by_name) AddDestroyedLabels(own, records_[name]);
 }
 
 DestructionRecords DestructionFiles::RecordsOf(const kube::ObjectKey& name) const {
@@ -81,6 +97,7 @@ Status DestructionFiles::SaveRecords(const kube::ObjectKey& name, const Destruct
 Status DestructionFiles::SaveClock(const WaitingClock& clock) {
   if (clock == clock_) return {};
   Status written = Write(kRecordsFolder, kClockFile, EncodeWaitingClock(clock));
+  if (written) written = RenewMarker(state_dir_ + "/" + kRecordsFolder);
   if (written) clock_ = clock;
   return written;
 }

@@ -1,7 +1,8 @@
 // The records of destructions, the waiting clock and the certificates on the replica's volume:
 //
 //   STATE/destructions/NAMESPACE.NAME.records   one file per TenantKey name, so that a write costs others nothing
-//   STATE/destructions/clock
+//   STATE/destructions/clock, and a marker: see restore_detection.h
+//   STATE/destroyed-keys                        read only: see label_file.h
 //   STATE/certificates/NAMESPACE.NAME.REQUEST.json
 #pragma once
 
@@ -29,16 +30,19 @@ class DestructionFiles {
   Status SaveRecords(const kube::ObjectKey& name, const DestructionRecords& records);
 
   const WaitingClock& saved_clock() const { return clock_; }
+  bool were_copied() const { return copied_; }  // before this process started
   Status SaveClock(const WaitingClock& clock);
 
   Status SaveCertificate(const std::string& approval_name, const std::string& certificate);
 
  private:
+  void AddDestroyedKeysFile();
   Status Write(const std::string& folder, const std::string& file, const std::string& content) const;
 
   const std::string state_dir_;
   std::map<kube::ObjectKey, DestructionRecords> records_;
   WaitingClock clock_;
+  bool copied_ = false;
 };
 
 }  // namespace rempart::keys

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "operator/keys/destruction/destruction_status.h"
+#include "operator/keys/destruction/known_destructions.h"
 #include "operator/keys/model/key_label.h"
 #include "operator/keys/model/key_status.h"
 
@@ -220,12 +221,9 @@ std::optional<bool> DetectComeback(const DestructionObservation& observed, const
                                    DestructionPlan& plan) {
   const bool said = mirror.message == kCameBackMessage;
   if (!observed.choice) return said;
-  const auto has_any = [](const std::vector<std::string>& there, const std::vector<std::string>& labels) {
-    return std::ranges::any_of(labels, [&](const auto& label) { return std::ranges::binary_search(there, label); });
-  };
   for (DestructionRecord& record : plan.records) {
     if (record.stage != Stage::kDestroyed) continue;
-    const bool back = has_any(observed.listed ? *observed.listed : observed.held, record.labels);
+    const bool back = !LabelsOfSameKeys(observed.listed ? *observed.listed : observed.held, record.labels).empty();
     if (back == record.came_back) continue;
     if (!observed.listed) {
       plan.list_hsm = true;
@@ -270,6 +268,7 @@ DestructionPlan PlanDestruction(const DestructionObservation& observed) {
   const DestructionMirror mirror = ReadDestructionMirror(observed.key.get());
   DestructionPlan plan;
   plan.records = observed.records;
+  AddCertifiedDestructions(observed, plan.records);
   AddNewRequest(observed, mirror, plan.records);
   for (DestructionRecord& record : plan.records) AdvanceRecord(observed, mirror, record);
   DropOldRecords(observed, mirror, plan.records);
@@ -278,6 +277,8 @@ DestructionPlan PlanDestruction(const DestructionObservation& observed) {
 
   const DestructionRecords& records = plan.committed ? *plan.committed : plan.records;
   for (const api::KeyDestructionPtr& approval : observed.approvals) {
+    // A rebuilt record does not know yet whether the key came back.
+    if (approval->phase == phase::kDestroyed && (plan.list_hsm || !observed.choice)) continue;
     if (Json patch = PlanApprovalStatus(observed, records, mirror, *approval); !patch.is_null())
       plan.approval_patches.push_back({approval, std::move(patch)});
   }

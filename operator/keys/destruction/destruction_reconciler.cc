@@ -7,6 +7,9 @@
 #include <set>
 #include <utility>
 
+#include "operator/keys/destruction/known_destructions.h"
+#include "operator/keys/destruction/restore_detection.h"
+#include "operator/keys/model/key_label.h"
 #include "src/base/log.h"
 #include "src/kube/list_one.h"
 #include "src/kube/status.h"
@@ -17,6 +20,8 @@ namespace {
 // A crash loses this much of the count, which only makes the wait longer.
 constexpr std::chrono::seconds kBetweenClockSaves{10};
 constexpr int kMaxDestructionRounds = 8;
+constexpr int kMaxRestoreProbes = 5;
+constexpr std::chrono::seconds kBetweenRestoreProbes{5};
 // By then the owner has either seen the change, or suspends its waiting period for the gap.
 constexpr Duration kOwnerPatience = kMaxDestructionGap + std::chrono::minutes(5);
 
@@ -66,14 +71,51 @@ DestructionReconciler::DestructionReconciler(DestructionDeps deps)
           [](const api::KeyDestruction& approval, const auto& emit) { emit(approval.key.ToString()); })),
       files_(deps_.state_dir),
       eraser_(deps_.token, deps_.ring, deps_.clock, deps_.region, deps_.token_label, deps_.replica),
-      waiting_(files_.saved_clock()) {}
+      waiting_(files_.saved_clock()) {
+  for (const auto& [name, records] : files_.all()) {
+    for (const DestructionRecord& record : records) MarkDestroyed(name, record);
+  }
+  // On the watch's thread, so that the key is unusable by the time that the store is synced.
+  approvals.AddListener([this](const api::KeyDestructionPtr& /*before*/, const api::KeyDestructionPtr& after) {
+    if (const auto record = after ? RecordOfCertificate(*after) : std::nullopt) MarkDestroyed(after->key, *record);
+  });
+}
+
+void DestructionReconciler::MarkDestroyed(const kube::ObjectKey& name, const DestructionRecord& record) {
+  if (record.stage != DestructionStage::kDestroyed) return;
+  for (const std::string& text : record.labels) {
+    if (const auto label = ReadKeyLabel(text)) deps_.ring.MarkDestroyed(name, label->key_uid);
+  }
+}
+
+void DestructionReconciler::CheckForRestore(const std::stop_token& stop) {
+  if (std::ranges::none_of(files_.all(), [](const auto& one) { return std::ranges::any_of(one.second, IsWaiting); }))
+    return;
+  if (files_.were_copied()) {
+    doubt_ = "the key service's volume was restored or copied, so a cancellation may have been lost";
+    return;
+  }
+  auto ran = ApiServerRanSince(deps_.api, waiting_.revision, stop);
+  for (int probe = 1; !ran && probe < kMaxRestoreProbes && deps_.clock.SleepFor(kBetweenRestoreProbes, stop); ++probe)
+    ran = ApiServerRanSince(deps_.api, waiting_.revision, stop);
+  if (!ran) {
+    doubt_ = "the key service could not check whether etcd was restored: " + ran.error().message;
+  } else if (!*ran) {
+    doubt_ =
+        "the API server restarted while the key service was down, as in a restore of both, so a cancellation may have "
+        "been lost";
+  }
+}
 
 std::optional<WaitingClock> DestructionReconciler::AdvanceClock() {
   const bool restored = deps_.facts.restored();
   const bool connected = deps_.facts.Current() && unavailable_.empty();
   if (!connected && !restored) return std::nullopt;
   const MonoTime now = deps_.clock.Mono();
-  ClusterContact contact{.now = deps_.clock.Now(), .revision = deps_.facts.keys.seen(), .restored = restored};
+  ClusterContact contact{.now = deps_.clock.Now(),
+                         .revision = deps_.facts.keys.seen(),
+                         .restored = restored,
+                         .doubt = std::exchange(doubt_, "")};
   if (const auto before = std::exchange(last_contact_, now)) contact.elapsed = now - *before;
   waiting_ = AdvanceWaitingClock(waiting_, contact, static_cast<std::int64_t>(deps_.random.Next() >> 1U | 1U));
   return restored ? std::nullopt : std::optional(waiting_);
@@ -237,7 +279,9 @@ Status DestructionReconciler::Converge(const kube::ObjectKey& name, const std::s
 
 // A ledger that fails keeps no cancellation from being saved and shown. Its notes are written later.
 Status DestructionReconciler::SaveAndRecord(const kube::ObjectKey& name, DestructionRecords records) {
-  if (records != files_.RecordsOf(name) && std::ranges::any_of(records, IsWaiting)) {
+  // Also when a waiting period ends: that renews the marker, so no earlier copy of the volume has the current one.
+  if (const DestructionRecords before = files_.RecordsOf(name);
+      records != before && (std::ranges::any_of(records, IsWaiting) || std::ranges::any_of(before, IsWaiting))) {
     if (Status saved = files_.SaveClock(waiting_); !saved) return saved;
   }
   if (Status saved = files_.SaveRecords(name, records); !saved || !ledger_) return saved;
@@ -307,6 +351,7 @@ Result<bool> DestructionReconciler::Erase(const kube::ObjectKey& name) {
   if (saved) saved = files_.SaveRecords(name, records);
   if (!saved) return Fail(std::move(saved).error());
   eraser_.Finish(*record);
+  MarkDestroyed(name, *record);
   log::Info("destroyed a key", {{"key", name.ToString()}, {"versions", record->labels.size()}});
   return true;
 }

@@ -53,6 +53,10 @@ class DestructionReconciler {
   // Why the watch of KeyDestructions fails, see WhyDestructionUnavailable; "" if it works.
   void SetUnavailable(std::string why) { unavailable_ = std::move(why); }
 
+  // Call it before the first Tick or Reconcile. If the count of a waiting period may come from a snapshot that predates
+  // a cancellation, the period is suspended.
+  void CheckForRestore(const std::stop_token& stop);
+
   // Costs no call to the API server or the HSM if the caches show nothing to do.
   Result<Outcome> Reconcile(const kube::ObjectKey& name, const std::stop_token& stop);
   // Counts the time since the last call, and returns the names whose waiting period ended or was interrupted. Call it
@@ -61,6 +65,7 @@ class DestructionReconciler {
   std::vector<kube::ObjectKey> RecordedNames() const;
 
  private:
+  void MarkDestroyed(const kube::ObjectKey& name, const DestructionRecord& record);
   std::optional<WaitingClock> AdvanceClock();
   DestructionObservation ObserveCaches(const kube::ObjectKey& name) const;
   Status ReadObjects(const kube::ObjectKey& name, DestructionObservation& observed, const std::stop_token& stop);
@@ -78,6 +83,7 @@ class DestructionReconciler {
   std::optional<SigningLedger> ledger_;
   std::string unavailable_;
   WaitingClock waiting_;
+  std::string doubt_;  // for the next ClusterContact
   std::optional<MonoTime> last_contact_, last_save_;
   std::map<kube::ObjectKey, MonoTime> awaiting_owner_;  // since when
 };

@@ -12,6 +12,7 @@ namespace {
 std::string FindInterruption(const WaitingClock& clock, const ClusterContact& contact) {
   if (clock.epoch == 0) return "the key service lost its count of the waiting period";
   if (contact.restored || contact.revision < clock.revision) return "etcd was restored from a backup";
+  if (!contact.doubt.empty()) return contact.doubt;
   if (std::chrono::abs(contact.now - clock.last_contact) <= kMaxDestructionGap &&
       contact.elapsed.value_or(Duration(0)) <= kMaxDestructionGap)
     return "";

@@ -32,6 +32,7 @@ struct ClusterContact {
   std::optional<Duration> elapsed;  // monotonic, since the last contact; nothing for a process's first
   std::uint64_t revision = 0;
   bool restored = false;  // a watch found that etcd was restored
+  std::string doubt;      // why the saved count may come from a snapshot; "" if nothing suggests it
 };
 
 // `next_epoch`: a random number above 0, used if the count was interrupted.

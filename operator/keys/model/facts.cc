@@ -17,7 +17,7 @@ using api::KnownText;
 
 constexpr std::size_t kMaxAddresses = 8;  // a pod has one per IP family
 constexpr std::size_t kMaxReturning = 1000;
-constexpr std::size_t kMaxRateLimits = 1000;
+constexpr std::size_t kMaxRateLimits = 1000, kMaxQuotas = 1000;
 
 struct KnownKind {
   const kube::Resource* resource;
@@ -126,6 +126,10 @@ Result<Region> DecodeRegion(kube::View object) {
   const kube::View spec = object["spec"];
   if (spec["language"].Str() == "fr") region->language = api::Language::kFrench;
   region->rate_limits = DecodeRateLimits(spec["tenantKeys"]["rateLimits"]);
+  spec["tenantKeys"]["quotas"].ForEachElement([&](kube::View entry) {
+    if (region->quotas.size() < kMaxQuotas)
+      region->quotas.push_back({KnownText(entry["namespace"]), entry["keys"].Int(), entry["versions"].Int()});
+  });
   region->destruction_delay =
       api::ParseKeyPeriod(spec["tenantKeys"]["destructionDelay"].Str()).value_or(kDefaultDestructionDelay);
   const kube::View returning = spec["tenantKeys"]["returning"];

@@ -85,6 +85,12 @@ struct NamespaceLimit {
   std::int64_t uses_per_second = 0, burst = 0;  // burst is 0 if it is not given
 };
 
+// An entry of spec.tenantKeys.quotas.
+struct NamespaceQuota {
+  std::string ns;                       // "" for every namespace
+  std::int64_t keys = 0, versions = 0;  // 0 if not given
+};
+
 inline constexpr std::chrono::days kDefaultDestructionDelay{21};  // the notice in SecNumCloud 3.2, 19.4.a
 
 struct Region {
@@ -94,6 +100,7 @@ struct Region {
   std::vector<Returning> returning;
   std::vector<NamespaceLimit> rate_limits;
   Duration destruction_delay = kDefaultDestructionDelay;
+  std::vector<NamespaceQuota> quotas;
 };
 Result<Region> DecodeRegion(kube::View object);
 

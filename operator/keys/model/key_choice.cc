@@ -59,6 +59,9 @@ KeyChoice ChooseKeyVersions(const api::TenantKey& key, const std::vector<KeyVers
       std::ranges::none_of(stored_keys, [&](const KeyVersionsPtr& stored_key) { return status.IsAbout(*stored_key); }))
     return {KeyChoice::Answer::kMissing, nullptr};
   KeyChoice choice = ApplyDecision(key, stored_keys, region, status);
+  if (choice.versions && choice.versions->destroyed) choice.answer = KeyChoice::Answer::kDestroyed;
+  // A destroyed key must not decrypt beside a live one, and a live one must not be destroyed with it.
+  if (choice.replaced && choice.replaced->destroyed != choice.versions->destroyed) choice.replaced = nullptr;
   choice.behind =
       choice.versions && status.IsAbout(*choice.versions) && choice.versions->latest().version < status.latest;
   return choice;

@@ -18,9 +18,10 @@ struct KeyChoice {
     kWaits,          // the name was used before: an admin of the region says whether it is the same key
     kFormerMissing,  // an admin said FormerKey, and the HSM has no such key
     kMissing,        // the HSM lacks the key that the status names
+    kDestroyed,      // the key in `versions` was destroyed, and has come back: it can only be destroyed again
   };
   Answer answer = Answer::kCreates;
-  KeyVersionsPtr versions;  // for kHas
+  KeyVersionsPtr versions;  // for kHas and kDestroyed
   // The TenantKey's own key, after an admin corrected NewKey to FormerKey. It still decrypts and verifies.
   KeyVersionsPtr replaced{};
   // The status names later versions of this key than the HSM has. The HSM's versions work; none is created.

@@ -45,6 +45,15 @@ std::optional<KeyLabel> ReadKeyLabel(std::string_view text) {
   return label;
 }
 
+std::string KeyIdOf(std::string_view text) {
+  const auto label = ReadKeyLabel(text);
+  return label ? KeyIdOf({label->ns, label->name}, label->key_uid) : "";
+}
+
+std::string KeyIdOf(const kube::ObjectKey& name, std::string_view key_uid) {
+  return fmt::format("{}/{}/{}", name.ns, name.name, key_uid);
+}
+
 std::string LabelPrefix(const std::string& region) { return fmt::format("{}/{}/", kOurs, region); }
 
 std::string LedgerKeyLabel(const std::string& region) { return fmt::format("{}-ledger/{}", kOurs, region); }

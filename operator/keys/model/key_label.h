@@ -25,7 +25,10 @@ struct KeyLabel {
 
 std::string ToText(const KeyLabel& label);
 std::optional<KeyLabel> ReadKeyLabel(std::string_view text);  // nothing if it is not a tenant's key
-std::string LabelPrefix(const std::string& region);           // shared by the region's tenant keys
+// Returns NAMESPACE/NAME/UID, which all versions of one key share; "" if the text is not the label of a tenant's key.
+std::string KeyIdOf(std::string_view text);
+std::string KeyIdOf(const kube::ObjectKey& name, std::string_view key_uid);
+std::string LabelPrefix(const std::string& region);  // shared by the region's tenant keys
 // Returns the label of the key that signs the region's ledger.
 std::string LedgerKeyLabel(const std::string& region);
 

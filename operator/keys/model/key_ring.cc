@@ -61,6 +61,26 @@ bool KeyRing::empty() const {
   return labels_.empty();
 }
 
+std::set<std::string> KeyRing::Labels() const {
+  const std::scoped_lock lock(mutex_);
+  return labels_;
+}
+
+KeyUsage KeyRing::UsageOf(const std::string& ns) const {
+  const std::string prefix = LabelPrefix(region_) + ns + "/";
+  KeyUsage usage;
+  std::string previous;
+  const std::scoped_lock lock(mutex_);
+  for (auto at = labels_.lower_bound(prefix); at != labels_.end() && at->starts_with(prefix); ++at) {
+    ++usage.versions;
+    if (std::string id = KeyIdOf(*at); id != previous) {
+      ++usage.keys;
+      previous = std::move(id);
+    }
+  }
+  return usage;
+}
+
 bool KeyRing::Put(const KeyLabel& label, const std::string& text) {
   const std::scoped_lock lock(mutex_);
   if (!labels_.insert(text).second) return false;
@@ -74,6 +94,7 @@ bool KeyRing::Put(const KeyLabel& label, const std::string& text) {
     return false;
   }
   stored_key.versions.insert(place, {label.version, label.created, text});
+  stored_key.destroyed = destroyed_.contains(KeyIdOf({label.ns, label.name}, label.key_uid));
   auto put = std::make_shared<const KeyVersions>(std::move(stored_key));
   if (found != stored_keys.end()) {
     *found = std::move(put);
@@ -132,6 +153,26 @@ bool KeyRing::Forget(const std::string& text) {
     *found = std::make_shared<const KeyVersions>(std::move(stored_key));
   }
   return true;
+}
+
+void KeyRing::MarkDestroyed(const kube::ObjectKey& name, const std::string& key_uid) {
+  std::unique_lock lock(mutex_);
+  if (!destroyed_.insert(KeyIdOf(name, key_uid)).second) return;
+  const auto named = stored_keys_.find(name);
+  if (named == stored_keys_.end()) return;
+  const auto found = std::ranges::find(named->second, key_uid, &KeyVersions::id);
+  if (found == named->second.end()) return;
+  KeyVersions marked = **found;
+  marked.destroyed = true;
+  const auto label = ReadKeyLabel(marked.latest().label);
+  *found = std::make_shared<const KeyVersions>(std::move(marked));
+  lock.unlock();
+  if (label && listener_) listener_(*label, true);
+}
+
+bool KeyRing::IsDestroyed(const kube::ObjectKey& name, const std::string& key_uid) const {
+  const std::scoped_lock lock(mutex_);
+  return destroyed_.contains(KeyIdOf(name, key_uid));
 }
 
 void KeyRing::Remove(const std::string& text) {

@@ -33,10 +33,16 @@ struct KeyVersions {
   std::string id;  // uid of the TenantKey that it was created for
   api::KeyAlgorithm algorithm = api::KeyAlgorithm::kAes256Gcm;
   std::vector<StoredVersion> versions;
+  bool destroyed = false;  // on purpose: a backup has brought it back, and it must not be used
   const StoredVersion& latest() const { return versions.back(); }
   const StoredVersion* Find(std::int64_t version) const;  // 0: the latest; null where there is none
 };
 using KeyVersionsPtr = std::shared_ptr<const KeyVersions>;
+
+// How much of the HSM a namespace takes, with the keys of its deleted TenantKeys.
+struct KeyUsage {
+  std::int64_t keys = 0, versions = 0;
+};
 
 // Owned by the application. Thread-safe.
 class KeyRing {
@@ -56,6 +62,8 @@ class KeyRing {
   bool empty() const;
 
   std::vector<KeyVersionsPtr> KeysNamed(const kube::ObjectKey& key) const;  // the oldest first
+  std::set<std::string> Labels() const;
+  KeyUsage UsageOf(const std::string& ns) const;
   bool Has(const KeyLabel& label) const;
   void Add(const KeyLabel& label);  // the HSM has it
   // Whether the HSM has it; then it is added. Search also reconnects before it says no, since SoftHSM can miss
@@ -65,6 +73,9 @@ class KeyRing {
   void Remove(const std::string& text);  // the HSM says that it has no such key
   // For a key that was destroyed on purpose: the listener is not called. Whether the ring had this version.
   bool Forget(const std::string& text);
+  // Sets KeyVersions::destroyed, now and whenever the key appears. Calls the listener if the ring has the key.
+  void MarkDestroyed(const kube::ObjectKey& name, const std::string& key_uid);
+  bool IsDestroyed(const kube::ObjectKey& name, const std::string& key_uid) const;
 
   // Returns the public key of one version. It is read from the HSM once.
   Result<std::shared_ptr<const crypto::PublicKey>> PublicKeyOf(const std::string& label);
@@ -82,7 +93,8 @@ class KeyRing {
   mutable std::mutex mutex_;
   // All guarded by mutex_.
   std::unordered_map<kube::ObjectKey, std::vector<KeyVersionsPtr>, kube::ObjectKeyHash> stored_keys_;
-  std::set<std::string> labels_;  // also those that name no version, or one that another key has
+  std::set<std::string> labels_;     // also those that name no version, or one that another key has
+  std::set<std::string> destroyed_;  // see KeyIdOf
   std::unordered_map<std::string, std::shared_ptr<const crypto::PublicKey>> public_keys_;  // by label
   std::mutex reconnect_mutex_;                                                             // taken before mutex_
   std::optional<MonoTime> reconnected_;  // guarded by reconnect_mutex_

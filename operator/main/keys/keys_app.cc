@@ -17,12 +17,13 @@
 #include "operator/keys/auth/cluster_facts.h"
 #include "operator/keys/auth/revocations.h"
 #include "operator/keys/destruction/destruction_controller.h"
-#include "operator/keys/destruction/destruction_files.h"
 #include "operator/keys/hsm/hsm.h"
+#include "operator/keys/key_inventory.h"
 #include "operator/keys/key_reconciler.h"
 #include "operator/keys/key_service.h"
 #include "operator/keys/vault/vault_api.h"
 #include "operator/main/heartbeat/heartbeat_writer.h"
+#include "operator/main/keys/backup_check.h"
 #include "operator/main/keys/certificate_expiry.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
@@ -70,7 +71,9 @@ class KeysApp {
         resolver_(facts_, ring_, api_, region_),
         creator_(
             {resolver_, ring_, hsm_, api_, clock, random, region_, [this] { return HasOtherReplicas(); },
-             [this](const keys::KeyLabel& label, bool abandoned) { NoteVersion(label, abandoned ? "key-made" : ""); }}),
+             [this](const keys::KeyLabel& label, bool abandoned) { NoteVersion(label, abandoned ? "key-made" : ""); },
+             [this] { return facts_.OwnRegion(); }}),
+        inventory_{facts_, ring_, clock, region_, options.state_dir, HasEmbeddedHsm()},
         journal_(options.state_dir + "/tenant-keys", region_),
         revocations_(options.replica ? keys::MakeConfigMapRevocations(api_, cluster.ns, region_, clock, random, metrics)
                                      : keys::MakeFileRevocations(options.state_dir, clock)),
@@ -84,7 +87,8 @@ class KeysApp {
                   .login_time = kLoginTime,
                   // Another replica may have started since the last refresh.
                   .may_have_replicas = options.replica.has_value(),
-                  .low_on_space = [this] { return archiver_.low_on_space(); }}),
+                  .low_on_space = [this] { return archiver_.low_on_space(); },
+                  .knows_destructions = [this] { return destructions_.CheckSynced(); }}),
         reconciler_({facts_, ring_, resolver_, creator_, journal_, uses_, api_, events_, clock, options.rules, replica_,
                      [this](const keys::LedgerEntry& entry) { (void)service_.RecordEvent(entry); },
                      [this](const kube::ObjectKey& key) { wake_->Now(key); }}),
@@ -95,6 +99,7 @@ class KeysApp {
     wake_ = runner_.AddController(
         {"tenantkey", [this](kube::ReconcileContext& context) { return reconciler_.Reconcile(context); }});
     for (const kube::ObjectKey& key : journal_.Names()) wake_->Now(key);  // it may have been deleted meanwhile
+    metrics.OnCollect([this] { inventory_.Export(metrics_); });
     facts_.pods.AddListener([this](const keys::PodPtr& before, const keys::PodPtr& after) {
       if (before && (!after || after->meta.uid != before->meta.uid)) sessions_.EndPod(before->meta.uid);
     });
@@ -120,7 +125,7 @@ class KeysApp {
     threads.emplace_back([this, token = working.get_token()] { events_.Run(token); });
     threads.emplace_back([this, token = working.get_token()] { revocations_->Run(token); });
     threads.emplace_back([this, token = working.get_token()] {
-      if (facts_.AwaitSynced(token)) runner_.Run(kWorkers, token);
+      if (destructions_.AwaitSynced(token)) runner_.Run(kWorkers, token);
     });
     threads.emplace_back([this, token = working.get_token()] {
       if (facts_.AwaitSynced(token)) destructions_.Run(token);
@@ -146,16 +151,12 @@ class KeysApp {
     return 1;
   }
 
+  bool HasEmbeddedHsm() const { return options_.hsm.module.ends_with("/libsofthsm2.so"); }
+
   keys::AdminApi MakeAdminApi() {
     const auto has_tenant_keys = [this]() -> Result<bool> {
       if (!ring_.loaded()) return Fail(Error::Transient("the HSM's keys are not listed yet"));
       return !ring_.empty();
-    };
-    const auto inventory = [this]() -> std::optional<keys::KeyInventory> {
-      const auto labels = hsm_.List(keys::LabelPrefix(region_));  // not from the ring, which may be stale
-      if (!labels) return std::nullopt;
-      return keys::KeyInventory{{labels->begin(), labels->end()},
-                                keys::DestructionFiles(options_.state_dir).DestroyedLabels()};
     };
     const auto namespace_created = [this](const std::string& name) {
       const auto ns = facts_.namespaces.Get({"", name});
@@ -166,7 +167,8 @@ class KeysApp {
              .record = [this](keys::LedgerEntry entry) { return service_.AppendOrCount(std::move(entry)); },
              .while_unchanged = [this](const std::function<void()>& read) { hsm_.WhileUnchanged(read); },
              .has_tenant_keys = has_tenant_keys,
-             .inventory = inventory,
+             .expected_keys = [this] { return inventory_.Expected(); },
+             .open_backup = [this](const keys::TokenBackup& backup) { return OpenBackupCopy(backup, options_); },
              .namespace_created = namespace_created,
              .replicas = [this] { return Replicas(); },
              .restart = [this] { serving_.request_stop(); }},
@@ -175,7 +177,7 @@ class KeysApp {
              .state_dir = options_.state_dir,
              .token_label = options_.hsm.label,
              .token_folder = pkcs11::TokenFiles().folder(),
-             .embedded_hsm = options_.hsm.module.ends_with("/libsofthsm2.so"),
+             .embedded_hsm = HasEmbeddedHsm(),
              .replica = replica_}};
   }
 
@@ -345,6 +347,7 @@ class KeysApp {
   keys::KeyRing ring_;
   keys::KeyResolver resolver_;
   keys::VersionCreator creator_;
+  const keys::KeyInventoryReader inventory_;
   keys::KeyJournal journal_;
   const std::unique_ptr<keys::Revocations> revocations_;
   keys::SealedSessions sessions_;
@@ -372,6 +375,7 @@ std::optional<int> RunKeysOnce(const KeysOptions& options, Clock& clock, Random&
   Metrics metrics;
   const auto cluster = ConnectToCluster("rempart-keys", options.kubeconfig, options.context, clock, random, metrics);
   if (!cluster) return fail("cannot create the Kubernetes client", cluster.error());
+  RemoveBackupCopy(options.state_dir);
   if (const Status restored = keys::ApplyStagedRestore(options.state_dir, pkcs11::TokenFiles().folder()); !restored)
     return fail("cannot restore the backup", restored.error());
   const auto archiver = MakeArchiver(options.archive, options.state_dir, options.rules.region,
@@ -387,7 +391,7 @@ int RunKeys(const KeysOptions& options, Clock& clock, Random& random, std::stop_
   http::RaiseDescriptorLimit();
   for (;;) {
     if (const auto code = RunKeysOnce(options, clock, random, stop)) return *code;
-    log::Info("restarting with the restored token");
+    log::Info("restarting for `kubectl rempart key restore`");
   }
 }
 

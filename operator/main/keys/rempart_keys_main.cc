@@ -1,6 +1,7 @@
 // rempart-keys: sets up the real clock, sockets, signals and HSM, and runs the key service.
 #include <string_view>
 
+#include "operator/main/keys/backup_check.h"
 #include "operator/main/keys/keys_app.h"
 #include "operator/main/keys/keys_options.h"
 #include "operator/main/keys/kms_app.h"
@@ -11,6 +12,7 @@ int main(int argc, char** argv) {
   using namespace rempart;
   if (argc > 1 && std::string_view(argv[1]) == "prepare-token") return RunPrepareToken(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "kms") return RunKms(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == kOpenBackupMode) return RunOpenBackup(argc - 1, argv + 1);
   const auto parsed = ParseKeysOptions(argc, argv);
   if (!parsed.options) return parsed.Print();
   const KeysOptions& options = *parsed.options;

@@ -40,6 +40,10 @@ func (b *keyBench) creations(ctx context.Context, total int) ([]*Creation, error
 	if err != nil {
 		return nil, err
 	}
+	quota := fmt.Sprintf(`{"spec":{"tenantKeys":{"quotas":[{"keys":%d,"versions":%[1]d}]}}}`, 2*total)
+	if err := api.Send(ctx, "PATCH", groupPath+"/sovereignregions/"+regionName, "application/merge-patch+json", []byte(quota)); err != nil {
+		return nil, err
+	}
 	subject, _, err := b.start(ctx, filepath.Join(b.work, "creation", "rempart"))
 	if err != nil {
 		return nil, err

@@ -40,7 +40,8 @@ CLOSED = {
     "tenantkeys": ["allow", "operations"],
 }
 NOT_ALLOW_LISTS = {
-    "sovereignregions": ["namespaceSelector.matchExpressions", "namespaceSelector.matchExpressions.values", "tenantKeys.rateLimits"],
+    "sovereignregions": ["namespaceSelector.matchExpressions", "namespaceSelector.matchExpressions.values", "tenantKeys.rateLimits",
+                         "tenantKeys.quotas"],
     "hostingprofiles": ["refuse", "requiredNodeLabels"],
     "tenantkeys": ["disabledVersions"],
 }

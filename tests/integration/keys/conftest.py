@@ -1,15 +1,17 @@
 """The cases share one control plane. Each starts without TenantKeys, and has a key service and a token of its own."""
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from key_installation import Installation
 
 from lib.api import Api, Objects
 from lib.chart import NAMESPACE, RBAC_KINDS, render
 from lib.cluster import Cluster
 from lib.key_service import KeyService
 from lib.paths import SAMPLES
-from lib.tenant_keys import create_tenant
+from lib.tenant_keys import configure_keys, create_tenant
 
 
 @pytest.fixture(scope="session")
@@ -63,3 +65,14 @@ def service(api: Api, stopped_service: KeyService) -> KeyService:
     stopped_service.start()
     stopped_service.login(api)
     return stopped_service
+
+
+@pytest.fixture
+def site(cluster: Cluster, api: Api, service_kubeconfig: Path, cleanup: ExitStack) -> Installation:
+    configure_keys(api, destructionDelay="1s")
+    return Installation(cluster, service_kubeconfig, cleanup)
+
+
+@pytest.fixture
+def backup(work: Path) -> Path:
+    return work / "keys.backup"

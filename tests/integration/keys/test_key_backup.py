@@ -2,14 +2,12 @@
 import hashlib
 import json
 import re
-import secrets
-import shutil
 import unittest
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 
 import pytest
+from key_installation import Installation
 
 from lib import ledger
 from lib.api import Api, Objects
@@ -17,80 +15,13 @@ from lib.chart import NAMESPACE, RBAC_KINDS
 from lib.cluster import Cluster
 from lib.key_client import RETRIABLE, KeyServiceError
 from lib.key_consents import Key, grant_roles
-from lib.key_service import KeyService
 from lib.network_namespace import network_namespace
-from lib.process import Result, run
-from lib.softhsm import SoftHsm
-from lib.tenant_keys import ECDSA, SAMPLE_KEYS, configure_keys, create_active_keys, create_key, create_tenant, set_pod_address
+from lib.process import run
+from lib.tenant_keys import ECDSA, SAMPLE_KEYS, configure_keys, create_key, create_tenant
 from lib.wait import wait_until
 
-PIN = secrets.token_hex(12)
 POD_ADDRESS = "192.0.2.10"  # exists only in the test's network namespace
 AS_TENANT_ACCOUNT = ("--service-account", "acme/default")
-
-
-class Installation:
-    """A running key service with the sample keys, its admin, and a tenant."""
-
-    def __init__(self, cluster: Cluster, kubeconfig: Path, cleanup: ExitStack, host: str = "127.0.0.1", compress: str = "off") -> None:
-        self.api = cluster.api
-        flags = {"--ledger-segment-size": 4096, "--ledger-compress": compress}
-        self.service = cleanup.enter_context(KeyService(kubeconfig, SoftHsm(PIN, initialize=False), host=host, flags=flags))
-        self.connection_flags: tuple[object, ...] = ("--address", f"https://{host}:{self.service.port}", "--ca-file", self.service.ca)
-        for user, namespace, kind, role in (("key-admin", NAMESPACE, "Role", "rempart-keys-admin"), ("tenant", "acme", "ClusterRole", "edit")):
-            self.api.apply({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding", "metadata": {"name": user, "namespace": namespace},
-                            "roleRef": {"kind": kind, "name": role}, "subjects": [{"kind": "User", "name": user}]})
-        self._admin, self._tenant = cluster.login("key-admin"), cluster.login("tenant")
-        self.start_on_empty_volume()
-        create_active_keys(self.api, SAMPLE_KEYS)
-        self.log_in()
-
-    def start_on_empty_volume(self) -> None:
-        for folder in (self.service.hsm.tokens, self.service.state):
-            shutil.rmtree(folder)
-            folder.mkdir()
-        run("rempart-keys", "prepare-token", "--hsm-pin-file", self.service.hsm.pin_file, env=self.service.hsm.env)  # the init container
-        self.service.start()
-
-    def lose_volume(self) -> None:
-        self.service.kill()
-        self.start_on_empty_volume()
-        for name in SAMPLE_KEYS:
-            self.api.wait_for_condition("TenantKey", name, "Ready", "acme", reason="KeyMissing")
-
-    def log_in(self) -> None:
-        for name in SAMPLE_KEYS:
-            self.api.wait_for_condition("TenantKey", name, "Ready", "acme")
-        self.service.login(self.api)
-
-    def admin(self, *arguments: object, **options: Any) -> Result:
-        return self._admin.rempart(*arguments, *self.connection_flags, **options)
-
-    def tenant(self, *arguments: object, **options: Any) -> Result:
-        return self._tenant.rempart(*arguments, *self.connection_flags, **options)
-
-    def restore(self, backup: Path, *flags: str) -> None:
-        self.admin("key", "restore", backup, *flags)
-        wait_until("the restore to complete", lambda: not (self.service.state / "restore.backup").exists())
-        self.service.wait_until_ready()
-
-    def use_api_server_proxy(self, rbac: Objects) -> None:
-        self.api.apply(*json.loads(json.dumps(rbac).replace(":8200", f":{self.service.port}")), namespace=NAMESPACE)
-        spec = {"schedulerName": "none", "serviceAccountName": "rempart-keys", "containers": [{"name": "keys", "image": "keys"}]}
-        self.api.create({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "rempart-keys-0"}, "spec": spec}, NAMESPACE)
-        set_pod_address(self.api, "rempart-keys-0", NAMESPACE, self.service.host)
-        self.connection_flags = ("--service-port", self.service.port)
-
-
-@pytest.fixture
-def site(cluster: Cluster, api: Api, service_kubeconfig: Path, cleanup: ExitStack) -> Installation:
-    configure_keys(api, destructionDelay="1s")
-    return Installation(cluster, service_kubeconfig, cleanup)
-
-
-@pytest.fixture
-def backup(work: Path) -> Path:
-    return work / "keys.backup"
 
 
 def test_tenant_gets_no_backup_no_export_and_no_foreign_records(site: Installation, backup: Path, work: Path) -> None:

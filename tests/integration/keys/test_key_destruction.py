@@ -4,6 +4,7 @@ ALL_STEPS=1 kills the service at every step of a destruction. TEST_SEED repeats 
 """
 import base64
 import json
+import os
 import shutil
 import threading
 import time
@@ -226,6 +227,35 @@ def test_withdrawn_consents_destroy_nothing_even_after_a_restore(cluster: Cluste
     cancelled.wait_for_phase("Suspended", "cancelled before")
     pruned.wait_for_approval("Suspended", "ApprovalWithdrawn")
     assert_survive(api, service, cancelled, pruned, deleted, leaving, copied)
+
+
+@pytest.mark.parametrize("period", [3600])
+@pytest.mark.parametrize("restore", ["files", "files_in_place", "disk"])
+def test_cancellation_outlasts_a_restore_of_etcd_and_the_volume(cluster: Cluster, api: Api, service: KeyService, work: Path, restore: str) -> None:
+    key, state, copy = Key(api, "regretted"), service.state / "destructions", work / "copy"
+    key.schedule()
+    service.stop()
+    service.start()
+    Key(api, "other").schedule()
+    assert key.approval()["status"]["phase"] == "Scheduled", "a mere restart suspended the period"
+
+    service.stop()
+    snapshot = etcd_snapshot(cluster, key)
+    # Hard links keep the files' identity, as the snapshot of a disk does.
+    shutil.copytree(state, copy, copy_function=os.link if restore == "disk" else shutil.copy2)
+    service.start()
+    key.cancel()
+    key.wait_for_phase(None)
+    service.stop()
+    etcd.write(cluster, snapshot)
+    if restore != "files_in_place":
+        shutil.rmtree(state)
+    shutil.copytree(copy, state, copy_function=os.link if restore == "disk" else shutil.copy2, dirs_exist_ok=True)
+    if restore == "disk":
+        cluster.restart_api_server()  # as every real restore of etcd does
+    service.start()
+    message = key.wait_for_approval("Suspended", "Interrupted")["conditions"][0]["message"]
+    assert ("API server restarted" if restore == "disk" else "volume was restored") in message
 
 
 @pytest.mark.parametrize("period", [PERIOD])

@@ -36,7 +36,8 @@ def metric_results(metrics: str) -> Results:
 
 @functools.cache
 def _chart(component: str) -> Objects:
-    return render(values={"replicas": 1, "metrics": {"serviceMonitor": ON, "prometheusRule": ON, "kms": {"enabled": component == "kms"}}})
+    metrics = {"serviceMonitor": ON, "prometheusRule": ON, "kms": {"enabled": component == "kms"}}
+    return render(values={"replicas": 1, "keys": {"enabled": component == "keys", "region": "france"}, "metrics": metrics})
 
 
 def _samples(metrics: str | None) -> dict[str, str]:

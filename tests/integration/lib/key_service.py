@@ -23,11 +23,12 @@ class KeyService(KeyClient):
         certificate, key = create_certificate(tls / "tls.crt", tls / "tls.key")
         super().__init__(host, free_port(), certificate)
         self.name, self.hsm, self.state, self.health_port = name, hsm or SoftHsm(), temp_dir("state"), free_port()
+        self.metrics_port = free_port()
         self.env = {**self.hsm.env, "KUBECONFIG": kubeconfig, **(env or {})}
         self.flags = {
             "--region": "france", "--listen": f"{host}:{self.port}", "--tls-cert-file": certificate, "--tls-key-file": key,
-            "--state-dir": self.state, "--hsm-pin-file": self.hsm.pin_file, "--metrics-addr": 0, "--health-addr": f"127.0.0.1:{self.health_port}",
-            **(flags or {}),
+            "--state-dir": self.state, "--hsm-pin-file": self.hsm.pin_file, "--metrics-addr": f"127.0.0.1:{self.metrics_port}",
+            "--health-addr": f"127.0.0.1:{self.health_port}", **(flags or {}),
         }
         self._log: Path | None = None
 
@@ -42,6 +43,9 @@ class KeyService(KeyClient):
             return http_get(self.health_port, "/readyz")[0] == 200
         except NO_ANSWER:
             return False
+
+    def metrics(self) -> str:
+        return http_get(self.metrics_port, "/metrics")[1]
 
     def wait_until_ready(self) -> None:
         self.process.wait_until(f"{self.name} to be ready", self.is_ready, interval=0.05)

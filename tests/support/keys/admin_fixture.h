@@ -102,7 +102,8 @@ struct Replica {
       work();
     };
     deps.has_tenant_keys = [this] { return has_keys; };
-    deps.inventory = [this] { return inventory; };
+    deps.expected_keys = [this] { return expected; };
+    deps.open_backup = [this](const TokenBackup&) { return opened; };
     deps.namespace_created = [this](const std::string&) { return namespace_created; };
     deps.replicas = [this] { return replicas; };
     deps.restart = [this] { ++restarts; };
@@ -135,7 +136,8 @@ struct Replica {
   std::vector<LedgerEntry> records;
   bool ledger_fails = false;
   Result<bool> has_keys = false;
-  std::optional<KeyInventory> inventory;
+  ExpectedKeys expected;
+  Result<std::set<std::string>> opened;  // of any backup
   std::optional<WallTime> namespace_created = WallTime();
   std::vector<int> replicas;
   std::function<void()> before_reading;

@@ -7,6 +7,7 @@
 #include "operator/keys/admin/admin_protocol.h"
 #include "operator/keys/admin/staged_restore.h"
 #include "operator/keys/model/key_label.h"
+#include "operator/keys/model/label_file.h"
 #include "src/crypto/digest.h"
 #include "tests/unit/cli/keys/installation.h"
 
@@ -59,7 +60,8 @@ struct ForcedBackup : testing::Test {
         .region = "france", .ns = "acme", .name = name, .key_uid = "uid", .version = version, .created = WallTime(1s)});
   }
   CommandResult BackUp(std::optional<keys::KeyInventory> inventory) {
-    pod.inventory = std::move(inventory);
+    pod.opened = inventory ? Result<std::set<std::string>>(inventory->keys) : Fail(Error::Invalid("it does not open"));
+    pod.expected.destroyed = inventory.value_or(keys::KeyInventory()).destroyed;
     const std::string before = Content(file);
     cluster.clock.Advance(1s);
     CommandResult result = cluster.Run("key backup --force --out " + file);
@@ -78,7 +80,7 @@ TEST_F(ForcedBackup, NamesLostVersionsAndSavesTheOthersUnderAnotherName) {
   EXPECT_EQ(result.exit_code, 1);
   EXPECT_THAT(result.error, HasSubstr("lacks:\n  acme/payments version 2\nTo recover"));
   const std::string other = result.output.substr(6, result.output.find(": region") - 6);
-  EXPECT_EQ(keys::DecodeBackup(Content(other)).value().inventory, pod.inventory);
+  EXPECT_EQ(keys::DecodeBackup(Content(other)).value().inventory, keys::KeyInventory{.keys = *pod.opened});
 }
 
 TEST_F(ForcedBackup, DropsOnlyKeysThatWereDestroyedOnPurpose) {
@@ -93,13 +95,51 @@ TEST_F(ForcedBackup, KeepsTheFileWhileTheHsmIsUnavailable) {
 }
 
 TEST_F(ForcedBackup, ComparesTheObjectsOfABackupWithoutInventory) {
-  ASSERT_EQ(BackUp(std::nullopt).exit_code, 0);
+  const keys::TokenContent files = keys::ReadTokenContent(pod.tokens + "/t1").value();
+  out.Write("backup", keys::EncodeBackup({"france", "rempart", cluster.clock.Now(), "t1", files}).value());
   pod.dir.Remove("tokens/t1/a.object");
   EXPECT_THAT(BackUp(keys::KeyInventory{}).error, HasSubstr("a.object"));
   pod.WriteToken("t1", {{"a.object", "k"}});
   EXPECT_EQ(BackUp(keys::KeyInventory{}).exit_code, 1);
   pod.WriteToken("t1", {{"a.object", "key"}});
   EXPECT_EQ(BackUp(keys::KeyInventory{}).exit_code, 0);
+}
+
+TEST_F(ForcedBackup, WithoutAnEarlierFileMissingKeysStillGiveAnotherNameAndAnError) {
+  pod.expected.needed = {{{"acme", "payments"}, "uid", 2, 5}, {{"acme", "awaited"}}};
+  pod.expected.labels = {Label("deleted", 1)};
+  const CommandResult result = BackUp({{.keys = {Label("payments", 2)}}});
+  EXPECT_THAT(result.error, HasSubstr("lacks keys:\n  acme/awaited version 1\n  acme/deleted version 1\n"
+                                      "  acme/payments: 3 versions from 3 to 5\n"));
+  EXPECT_THAT(result.output, HasSubstr("wrote " + file + "."));
+  pod.expected = {.problem = "the HSM is unavailable"};
+  EXPECT_THAT(BackUp(keys::KeyInventory{}).error, HasSubstr("possibly any key"));
+  pod.expected = {};
+  EXPECT_THAT(BackUp(std::nullopt).error, HasSubstr("possibly all keys: it does not open"));
+}
+
+TEST_F(ForcedBackup, KeysCountAsSavedOnlyOnceTheFileIsWritten) {
+  const auto saved = [&] { return keys::ReadLabelFile(pod.state + keys::kBackedUpKeysFile).value(); };
+  pod.opened = std::set{Label("payments", 1)};
+  EXPECT_EQ(cluster.Run("key backup --out " + out / "no-folder/backup").exit_code, 2);
+  EXPECT_TRUE(saved().empty());
+  EXPECT_EQ(cluster.Run("key backup --out " + file).exit_code, 0);
+  EXPECT_EQ(saved(), *pod.opened);
+}
+
+TEST_F(ForcedBackup, VerifyFailsForAnOutdatedADamagedOrAForeignBackup) {
+  ASSERT_EQ(BackUp({{.keys = {Label("payments", 1), Label("receipts", 1)}}}).exit_code, 0);
+  const auto verify = [&] { return cluster.Run("key backup --verify " + file); };
+  pod.expected.destroyed = {Label("receipts", 2)};
+  EXPECT_THAT(verify().output, HasSubstr("every key of the region.\nIt also holds destroyed keys:\n  acme/receipts\n"));
+  pod.expected.labels = {Label("payments", 2)};
+  EXPECT_EQ(verify().error, "error: the backup lacks keys:\n  acme/payments version 2\n");
+  pod.expected = {};
+  pod.opened->erase(Label("payments", 1));
+  EXPECT_EQ(verify().exit_code, 1) << "a key in its list does not work";
+  pod.opened = Fail(Error::Invalid("another PIN"));
+  EXPECT_EQ(verify().exit_code, 2);
+  EXPECT_EQ(pod.restarts, 0);
 }
 
 TEST_F(ForcedBackup, KeepsABackupOfANewerFormat) {

@@ -38,7 +38,8 @@ TEST_F(AdminApiTest, BackupHasOnlyOurTokenAndIsRecorded) {
   ASSERT_EQ(reply.status, 200) << reply.body;
   TokenContent wanted = token;
   wanted["late.object"] = "created just before";
-  EXPECT_EQ(DecodeBackup(reply.body).value(), (TokenBackup{"france", "rempart", clock.Now(), "t1", wanted}));
+  EXPECT_EQ(DecodeBackup(reply.body).value(),
+            (TokenBackup{"france", "rempart", clock.Now(), "t1", wanted, KeyInventory()}));
   ASSERT_EQ(replica.records.size(), 1U);
   EXPECT_EQ(replica.records[0].event, "backup");
   EXPECT_EQ(replica.records[0].service_account, "rempart-keys-admin");
@@ -56,7 +57,8 @@ TEST_F(AdminApiTest, NoRecordMeansNoBackupButExportAndRestoreWork) {
 }
 
 TEST_F(AdminApiTest, EveryRouteRefusesBadTokensAndTenants) {
-  for (const std::string route : {"backup", "restore", "files", "file", "uses"}) {
+  for (const std::string route :
+       {"backup", "saved", "verify", "destroyed", "restore", "undo", "replaced", "remove", "files", "file", "uses"}) {
     for (const std::string& who : std::vector<std::string>{"", "unknown", "a b|c:d", "rempart-keys-admin|alice",
                                                            "rempart-keys|rempart-system:rempart-keys-admin", kTenant}) {
       replica.records.clear();
@@ -109,6 +111,29 @@ TEST_F(AdminApiTest, RestoreOverKeysNeedsForce) {
   EXPECT_TRUE(Staged());
   EXPECT_EQ(replica.restarts, 1);
   EXPECT_EQ(replica.records.back().event, "restore");
+}
+
+TEST_F(AdminApiTest, ABackupThatDoesNotOpenIsNotStagedEvenWithForce) {
+  replica.opened = Fail(Error::Invalid("another PIN"));
+  EXPECT_THAT(Restore(Backup(), true).body, HasSubstr("another PIN"));
+  EXPECT_FALSE(Staged());
+  EXPECT_EQ(replica.restarts, 0);
+}
+
+TEST_F(AdminApiTest, OnlyAReplacedTokenCanBeFetchedAndOnlyWithItsDigestRemoved) {
+  const std::string name = "replaced-token-1.backup", file = replica.dir.Write("state/" + name, "keys");
+  replica.dir.Write("state/refused-pin", "keys");
+  const std::string digest = crypto::Sha256Hex("keys");
+  for (const std::string& path : {std::string("refused-pin"), "../state/" + name}) {
+    EXPECT_EQ(replica.Post("replaced", kAdmin, {{"path", path}}).status, 400);
+    EXPECT_EQ(replica.Post("remove", kAdmin, {{"path", path}, {"sha256", digest}}).status, 400);
+  }
+  EXPECT_EQ(replica.Post("remove", kAdmin, {{"path", name}, {"sha256", "0"}}).status, 409);
+  EXPECT_EQ(replica.Post("replaced", kAdmin, {{"path", name}}).body, "keys");
+  EXPECT_EQ(replica.records.back().event, "backup");
+  EXPECT_EQ(replica.Post("remove", kAdmin, {{"path", name}, {"sha256", digest}}).status, 200);
+  EXPECT_FALSE(std::filesystem::exists(file));
+  EXPECT_THAT(replica.Post("undo", kAdmin).body, HasSubstr("no restore to undo"));
 }
 
 TEST_F(AdminApiTest, ARestoreThatCouldNotKeepTheTokenIsNotStaged) {

@@ -73,6 +73,7 @@ TEST_F(StagedRestoreTest, GoesOnAfterACrashBetweenTheRenames) {
   replica.WriteToken("by-prepare-token", {{"token.object", Description()}});
   Stage();
   ApplyAndCheck();
+  EXPECT_THAT(Kept(), ElementsAre()) << "an undo must not go to the empty token";
 }
 
 TEST_F(StagedRestoreTest, GoesOnAfterAFailureAtTheLastStep) {
@@ -89,7 +90,8 @@ TEST_F(StagedRestoreTest, ADamagedBackupChangesNothing) {
   replica.WriteToken("old", present);
   const std::string bytes = EncodeBackup(backup).value();
   ASSERT_TRUE(StageRestore(replica.state, bytes.substr(0, bytes.size() - 1)));
-  EXPECT_THAT(ApplyStagedRestore(replica.state, replica.tokens).error().message, HasSubstr("remove it to cancel"));
+  EXPECT_TRUE(ApplyStagedRestore(replica.state, replica.tokens)) << "the service must start without a shell's help";
+  EXPECT_TRUE(fs::is_empty(replica.state));
   EXPECT_EQ(ReadTokenContent(replica.tokens + "/old").value(), present);
 }
 

@@ -9,6 +9,7 @@
 #include "operator/keys/certificate/destruction_certificate.h"
 #include "operator/keys/destruction/destruction_queue.h"
 #include "operator/keys/model/key_status.h"
+#include "operator/keys/model/label_file.h"
 #include "src/base/read_file.h"
 #include "tests/support/keys/fakes.h"
 #include "tests/unit/keys/destruction/fake_cluster.h"
@@ -202,6 +203,44 @@ TEST_F(DestructionReconcilerTest, WithoutItsVolumeACancellationReturnsToTheCerti
   EXPECT_EQ(cluster_.Mirror(), "Destroyed");
   EXPECT_EQ(cluster_.Mirror("request"), kRequest);
   EXPECT_EQ(cluster_.Mirror("message"), kCameBackMessage);
+}
+
+TEST_F(DestructionReconcilerTest, WithoutItsVolumeTheKeyDestructionShowsThatTheKeyCameBack) {
+  ScheduleAndWait();
+  ASSERT_TRUE(Reconcile());
+  ASSERT_TRUE(token_.Make(LabelOf("in-use", 1), pkcs11::KeyType::kAes256));
+  std::filesystem::remove_all(folder_ + "/destructions");
+  cluster_.CreateKey();
+  Restart();
+  (void)Events();
+  ASSERT_TRUE(Reconcile());
+  EXPECT_THAT(Events(), ElementsAre("destroyed-key-restored"));
+  EXPECT_EQ(cluster_.Approval(kRequest, "conditions/0/reason"), "KeyRestored");
+  EXPECT_TRUE(DestructionFiles(folder_).DestroyedLabels().contains(LabelOf("in-use", 1))) << "it outlasts the object";
+}
+
+TEST_F(DestructionReconcilerTest, ALabelFromABackupMarksItsWholeKeyAndNoOther) {
+  ASSERT_TRUE(AddToLabelFile(folder_ + kDestroyedKeysFile, {LabelOf("in-use", 7)}));
+  Restart();
+  ASSERT_TRUE(Reconcile());
+  EXPECT_THAT(Events(), ElementsAre("destroyed-key-restored"));
+  EXPECT_EQ(ChooseKeyVersions(*cluster_.DecodedKey(), ring_.KeysNamed(kPayments), facts_.OwnRegion().get()).answer,
+            KeyChoice::Answer::kDestroyed);
+  EXPECT_FALSE(ring_.IsDestroyed(kPayments, "former") || ring_.IsDestroyed({"acme", "payments2"}, "in-use"));
+  Restart();
+  ASSERT_TRUE(Reconcile());
+  EXPECT_THAT(Events(), ElementsAre()) << "the return is recorded once";
+}
+
+TEST_F(DestructionReconcilerTest, APeriodIsSuspendedIfARestoreCannotBeRuledOut) {
+  ScheduleAndWait();
+  Restart();
+  std::stop_source stopped;
+  stopped.request_stop();
+  reconciler_->CheckForRestore(stopped.get_token());  // the fake serves no watch
+  ASSERT_TRUE(Reconcile());
+  EXPECT_EQ(cluster_.Approval(kRequest, "conditions/0/reason"), "Interrupted");
+  EXPECT_TRUE(HasKey());
 }
 
 TEST_F(DestructionReconcilerTest, AnotherTokenYieldsNoCertificate) {

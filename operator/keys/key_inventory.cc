@@ -1,0 +1,63 @@
+#include "operator/keys/key_inventory.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "operator/keys/destruction/destruction_files.h"
+#include "operator/keys/model/key_label.h"
+#include "operator/keys/model/label_file.h"
+
+namespace rempart::keys {
+
+std::vector<NeededVersions> KeyInventoryReader::Needed() const {
+  std::vector<NeededVersions> needed;
+  const RegionPtr own = facts.OwnRegion();
+  for (const api::TenantKeyPtr& key : facts.keys.List()) {
+    const kube::ObjectKey& name = key->meta.key;
+    if (RegionOf(*key, facts.NamespaceRegion(name.ns)) != region) continue;
+    auto versions = VersionsNeededBy(*key, ring.KeysNamed(name), own.get(), region);
+    if (versions && !ring.IsDestroyed(name, versions->key_uid)) needed.push_back(*std::move(versions));
+  }
+  return needed;
+}
+
+ExpectedKeys KeyInventoryReader::Expected() const {
+  ExpectedKeys expected{.needed = Needed(), .labels = ring.Labels()};
+  expected.destroyed = DestructionFiles(state_dir).DestroyedLabels();
+  if (!facts.keys.synced() || !facts.namespaces.synced()) expected.problem = "the TenantKeys are not listed yet";
+  if (!ring.loaded()) expected.problem = "the HSM is unavailable";
+  return expected;
+}
+
+void KeyInventoryReader::Export(Metrics& metrics) const {
+  if (!ring.loaded()) return;
+  // In this order, since a status names a version only after the ring has it.
+  const std::vector<NeededVersions> needed = Needed();
+  const std::set<std::string> labels = ring.Labels();
+  metrics.GetGauge("rempart_keys_missing", "TenantKeys whose key the HSM lacks, or a version that is not retired.")
+      .Set(static_cast<double>(DescribeMissingKeys(needed, labels).size()));
+  if (!tracks_backups) return;
+
+  const auto saved = ReadLabelFile(state_dir + kBackedUpKeysFile);
+  const WallTime now = clock.Now();
+  WallTime oldest = now;
+  std::size_t unsaved = 0;
+  for (const std::string& text : labels) {
+    const auto label = ReadKeyLabel(text);
+    if (!label || (saved && saved->contains(text)) || ring.IsDestroyed({label->ns, label->name}, label->key_uid))
+      continue;
+    ++unsaved;
+    oldest = std::min(oldest, label->created);
+  }
+  metrics
+      .GetGauge("rempart_keys_versions_without_backup", "Key versions that no `kubectl rempart key backup` has saved.")
+      .Set(static_cast<double>(unsaved));
+  metrics
+      .GetGauge("rempart_keys_backup_lag_seconds",
+                "Age of the oldest key version without a backup; 0 if there is none.")
+      .Set(std::chrono::duration<double>(now - oldest).count());
+}
+
+}  // namespace rempart::keys

@@ -1,4 +1,4 @@
-"""The key service opens the token, TenantKeys, ciphertexts, signatures and ledger that an earlier version wrote."""
+"""The key service opens the token, TenantKeys, ciphertexts, signatures, ledger, backup and certificate that an earlier version wrote."""
 import json
 import shutil
 from functools import partial
@@ -36,6 +36,9 @@ class Upgrade:
 
     def start_and_replay(self) -> None:
         self.service.start()
+        self.replay()
+
+    def replay(self) -> None:
         self.service.login(self.api)
         for request in self.requests:
             assert request["data"].items() <= self.service.call(request["path"], request["body"])["data"].items(), request
@@ -96,3 +99,16 @@ def test_old_keys_keep_their_versions_over_a_rotation_and_a_restart(api: Api, up
     service.stop()
     service.hsm.assert_one_key_per_version(dict.fromkeys(upgrade.keys, 3))
     upgrade.assert_ledger_continues(before)
+
+
+@pytest.mark.parametrize("upgrade", ["keys-v2"], indirect=True)
+def test_old_backup_restores_and_old_certificate_verifies(cluster: Cluster, upgrade: Upgrade) -> None:
+    service, backup, certificate = upgrade.service, upgrade.folder / "keys.backup", upgrade.folder / "certificate.json"
+    cluster.rempart("key", "verify-certificate", certificate, "--key", service.state / "ledger.pub.pem", "--ledger", service.state / "ledger")
+    service.start()
+    address = ("--address", f"https://{service.host}:{service.port}", "--ca-file", service.ca)
+    assert "destroyed keys:\n  acme/destroyed" in cluster.rempart("key", "backup", "--verify", backup, *address).stdout
+    cluster.rempart("key", "restore", backup, "--force", "--destroyed", certificate, *address)
+    wait_until("the restore", lambda: ledger.records(service.state, event="destroyed-key-restored"), retry=(OSError,))
+    service.wait_until_ready()
+    upgrade.replay()

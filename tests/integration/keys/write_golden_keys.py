@@ -1,4 +1,4 @@
-"""Writes a folder like tests/golden/keys-v1 with the current rempart-keys, for later versions to open.
+"""Writes a folder like tests/golden/keys-v2 with the current rempart-keys, for later versions to open.
 
 Usage: PYTHONPATH=tests/integration /usr/bin/python3 -B tests/integration/keys/write_golden_keys.py FOLDER
 """
@@ -8,8 +8,10 @@ import sys
 from pathlib import Path
 
 from lib.api import Api, Objects
+from lib.chart import NAMESPACE, RBAC_KINDS, render
 from lib.cluster import Cluster
 from lib.key_client import b64
+from lib.key_consents import Key, grant_roles
 from lib.key_service import KeyService
 from lib.paths import extend_path
 from lib.process import interrupt_on_sigterm
@@ -36,7 +38,24 @@ def collect_requests(service: KeyService) -> Objects:
     return requests
 
 
-def write_golden(api: Api, service: KeyService, folder: Path) -> None:
+def write_backup_and_certificate(cluster: Cluster, service: KeyService, folder: Path) -> None:
+    """The backup still has the key `destroyed`."""
+    chart = render("--set", "keys.enabled=true,keys.region=france")
+    cluster.api.create_namespace(NAMESPACE)
+    cluster.api.apply(*(one for one in chart if one["kind"] in RBAC_KINDS), namespace=NAMESPACE)
+    grant_roles(cluster.api)
+    configure_keys(cluster.api, destructionDelay="1s")
+    key = Key(cluster.api, "destroyed", ECDSA)
+    key.prepare()
+    folder.mkdir()
+    cluster.rempart("key", "backup", "--out", folder / "keys.backup", "--address", f"https://{service.host}:{service.port}", "--ca-file", service.ca)
+    key.destroy()
+    cluster.rempart("key", "certificate", key.name, "-n", "acme", "--out", folder / "certificate.json")
+    key.delete()
+
+
+def write_golden(cluster: Cluster, service: KeyService, folder: Path) -> None:
+    api = cluster.api
     service.start()
     create_active_keys(api, KEYS)
     service.login(api)
@@ -55,6 +74,7 @@ def write_golden(api: Api, service: KeyService, folder: Path) -> None:
         service.rotate(name)
         wait_for_key(api, name, 2)
     requests += collect_requests(service)
+    write_backup_and_certificate(cluster, service, folder)
     service.stop()
 
     keys = api.items("TenantKey", "acme")
@@ -74,7 +94,7 @@ def main() -> None:
     with Cluster("golden", without=["scheduler"]) as cluster, KeyService(cluster.kubeconfig) as service:
         cluster.install_crds()
         create_tenant(cluster.api)
-        write_golden(cluster.api, service, Path(sys.argv[1]))
+        write_golden(cluster, service, Path(sys.argv[1]))
     print(f"wrote {sys.argv[1]}")
 
 

@@ -1,0 +1,56 @@
+"""The recoveries of docs/keys-backup.md, in the image, which has no shell."""
+from contextlib import ExitStack
+from pathlib import Path
+
+from framework.installation import Installation
+from framework.node import POD_TIMEOUT
+from framework.real_cluster import RealCluster
+from framework.tenant import Tenant
+from lib.api import Api
+from lib.chart import NAMESPACE
+from lib.process import Result
+from lib.wait import wait_until
+
+
+def key_command(cluster: RealCluster, *arguments: object, says: str = "") -> Result:
+    """Retries while the service restarts."""
+    def answered() -> Result:
+        result = cluster.rempart("key", *arguments, status=None)
+        assert says in result.output and (says or result.status == 0), result.output
+        return result
+
+    return wait_until(f"key {arguments[0]}", answered, POD_TIMEOUT, retry=(AssertionError,), interval=1)
+
+
+def test_restore_of_an_old_backup_is_undone(cluster: RealCluster, api: Api, tenant: Tenant, work: Path) -> None:
+    key_command(cluster, "backup", "--out", work / "old.backup")
+    tenant.create_key("payments", "web")
+    tenant.deploy("web", keys=["payments"])
+    ciphertext = tenant.encrypt("web", "payments", "secret")
+    assert f"{tenant.name}/payments" in cluster.rempart("key", "backup", "--verify", work / "old.backup", status=1).stderr
+
+    cluster.rempart("key", "restore", work / "old.backup", "--force")
+    api.wait_for_condition("TenantKey", "payments", "Ready", tenant.name, reason="KeyMissing")
+    cluster.rempart("key", "restore", "--undo")
+    assert tenant.decrypt("web", "payments", ciphertext) == "secret"
+    cluster.rempart("key", "backup", "--replaced", "--out", work)
+    assert len(list(work.glob("replaced-token-*.backup"))) >= 2
+
+
+def test_backup_is_refused_until_the_service_has_its_pin(cluster: RealCluster, api: Api, installation: Installation, tenant: Tenant,
+                                                         ciphertext: str, work: Path, cleanup: ExitStack) -> None:
+    """The chart was installed anew after a lost volume, and has generated another PIN."""
+    backup = work / "keys.backup"
+    key_command(cluster, "backup", "--out", backup)
+    api.create({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "new-pin"}, "stringData": {"pin": "another-pin"}}, NAMESPACE)
+    cleanup.callback(api.delete, "Secret", "new-pin", NAMESPACE)
+    api.patch("StatefulSet", "rempart-keys", {"spec": {"replicas": 0}}, NAMESPACE)
+    api.wait_for_deletion("Pod", "rempart-keys-0", NAMESPACE)
+    volume = api.get("PersistentVolumeClaim", "state-rempart-keys-0", NAMESPACE)["spec"]["volumeName"]
+    cluster.paris.run("find", f"/var/lib/volumes/{volume}", "-mindepth", "1", "-delete")
+    installation.upgrade("--set", "keys.hsm.pinSecretName=new-pin")
+    key_command(cluster, "restore", backup, says="does not open with the key service's PIN")
+
+    installation.upgrade("--wait=false")
+    key_command(cluster, "restore", backup, "--force")
+    assert tenant.decrypt("web", "payments", ciphertext) == "secret"

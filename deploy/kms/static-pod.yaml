@@ -27,6 +27,7 @@ spec:
         - {name: REMPART_HSM_MODULE, value: /usr/lib/softhsm/libsofthsm2.so}
         - {name: REMPART_HSM_TOKEN, value: rempart-kms}
         - {name: REMPART_HSM_PIN_FILE, value: /etc/rempart-kms/pin}
+        - {name: REMPART_KMS_EXPECT_KEY, value: ""} # the key ID that `kms init` printed, on every node
         - {name: SOFTHSM2_CONF, value: /etc/rempart-kms/softhsm2.conf}
       # No liveness probe: a restart does not bring an HSM back, and makes kube-apiserver back off.
       readinessProbe:

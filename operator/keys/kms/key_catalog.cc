@@ -1,6 +1,8 @@
 #include "operator/keys/kms/key_catalog.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "operator/keys/kms/kms_plan.h"
@@ -15,12 +17,20 @@ constexpr std::size_t kMaxStateBytes = std::size_t{4} * 1024 * 1024;
 constexpr std::size_t kMaxMissedKeys = 16;          // searched for within kSearchAgain
 constexpr std::chrono::seconds kSearchAgain{10};    // for a key that was not found: the API server asks each second
 constexpr std::chrono::seconds kReconnectEvery{8};  // all other calls wait for it, and it logs in
+// The API server asks for a lost key for as long as it runs, so the reconnects for one key become rarer.
+constexpr std::chrono::seconds kFirstMissPause{30}, kLongestMissPause{120};
+constexpr std::chrono::milliseconds kLoginPoll{100};
 
 }  // namespace
 
 KeyCatalog::KeyCatalog(pkcs11::Token& token, std::function<Status()> connect, const std::string& state_dir,
-                       Clock& clock)
-    : token_(token), connect_(std::move(connect)), file_(state_dir + "/known-keys.json"), clock_(clock) {
+                       std::optional<KeyId> expected, Clock& clock)
+    : token_(token),
+      connect_(std::move(connect)),
+      file_(state_dir + "/known-keys.json"),
+      expected_(std::move(expected)),
+      clock_(clock),
+      login_(token, clock) {
   const auto text = ReadFile(file_, kMaxStateBytes);
   auto state = text ? DecodeNodeState(*text) : Fail(text.error());
   if (state) {
@@ -45,18 +55,27 @@ Result<Version> KeyCatalog::Current() const {
 
 Status KeyCatalog::CheckStateFile() const {
   const std::scoped_lock lock(saving_);
-  return readable_;
+  std::error_code error;
+  const bool deleted = !std::filesystem::exists(file_, error) && !error;  // as the refusal advises
+  return deleted ? Status() : readable_;
 }
 
-void KeyCatalog::Refresh() {
-  const std::scoped_lock searching(searching_);
-  Search(true, std::nullopt);
+void KeyCatalog::Refresh(const std::optional<KeyId>& wanted) {
+  for (bool may_reconnect = true;; may_reconnect = false) {
+    {
+      const std::scoped_lock searching(searching_);
+      Search(may_reconnect, wanted);
+      if (!postponed_) return;
+    }
+    clock_.SleepFor(kLoginPoll, {});  // until kLoginGrace is over, at most
+  }
 }
 
 void KeyCatalog::RefreshIfDue() {
   const std::unique_lock searching(searching_, std::try_to_lock);
   if (!searching) return;
-  if (searched_ && clock_.Mono() - *searched_ < (Current() ? kRefreshEvery : kRefreshWhileFailing)) return;
+  const Duration every = Current() ? kRefreshEvery : kRefreshWhileFailing;
+  if (!postponed_ && searched_ && clock_.Mono() - *searched_ < every) return;
   Search(MayReconnect(), std::nullopt);
 }
 
@@ -68,41 +87,66 @@ std::optional<Version> KeyCatalog::Lookup(const KeyId& id) const {
 
 Result<Version> KeyCatalog::Find(const KeyId& id) {
   if (const auto version = Lookup(id)) return *version;
-  {
-    const std::scoped_lock searching(searching_);
-    const MonoTime now = clock_.Mono();
-    std::erase_if(missed_, [&](const auto& miss) { return now - miss.second >= kSearchAgain; });
-    if (!Lookup(id) && missed_.size() < kMaxMissedKeys && missed_.emplace(id, now).second) Search(MayReconnect(), id);
-  }
+  const std::scoped_lock searching(searching_);
+  if (!Lookup(id)) SearchForMissed(id);
   if (const auto version = Lookup(id)) return *version;
+  if (postponed_) return Fail(Error::Transient("logging in to the HSM to look for " + id.text() + "; try again"));
   if (const auto current = Current(); !current) return current;
   return Fail(Error::NotFound("the token has no key " + id.text() +
                               ": the data was encrypted with another token, or with a newer copy of this one"));
 }
 
+void KeyCatalog::SearchForMissed(const KeyId& id) {
+  const MonoTime now = clock_.Mono();
+  std::erase_if(missed_, [&](const auto& miss) { return now - miss.second.searched >= 2 * kLongestMissPause; });
+  const auto is_recent = [&](const auto& miss) { return now - miss.second.searched < kSearchAgain; };
+  const auto before = missed_.find(id);
+  if ((before != missed_.end() && is_recent(*before)) ||
+      std::cmp_greater_equal(std::ranges::count_if(missed_, is_recent), kMaxMissedKeys)) {
+    if (postponed_) Search(false, id);
+    return;
+  }
+  Miss& miss = missed_.try_emplace(id, Miss{.reconnect_at = now}).first->second;
+  miss.searched = now;
+  if (!Search(now >= miss.reconnect_at && MayReconnect(), id)) return;
+  miss.pause = std::clamp<Duration>(2 * miss.pause, kFirstMissPause, kLongestMissPause);
+  miss.reconnect_at = now + miss.pause;
+}
+
 bool KeyCatalog::MayReconnect() const { return !reconnected_ || clock_.Mono() - *reconnected_ >= kReconnectEvery; }
 
-Result<Labels> KeyCatalog::ListLabels(const Status& connected) {
-  if (!connected) return Fail(connected.error());
+// Returns nothing during a login.
+std::optional<Result<Labels>> KeyCatalog::ListLabels() {
+  if (login_.Applies()) return std::nullopt;
   const auto listed = token_.List(kLabelPrefix);
-  if (!listed) return Fail(listed.error());
+  if (!listed && login_.Applies()) return std::nullopt;
+  if (!listed) return Result<Labels>(Fail(listed.error()));
+  login_.End();
   Labels labels;
   for (const std::string& label : *listed)
     if (ParseLabel(label)) labels.insert(label);
-  return labels;
+  return Result<Labels>(std::move(labels));
 }
 
 // A session may not show what another process created, or a token that was put in the place of its own.
-void KeyCatalog::Search(bool may_reconnect, const std::optional<KeyId>& wanted) {
-  auto labels = ListLabels(connect_());
-  const bool complete = labels && CheckToken(*labels, snapshot().state.known) &&
-                        (!wanted || labels->contains(Label{.id = *wanted}.text()));
-  if (labels && !complete && may_reconnect) {
-    reconnected_ = clock_.Mono();
-    labels = ListLabels(token_.Reconnect());
+// Returns whether it reconnected. During a login, what was published before stays.
+bool KeyCatalog::Search(bool may_reconnect, const std::optional<KeyId>& wanted) {
+  const auto is_complete = [&](const Labels& labels) {
+    return CheckToken(labels, snapshot().state.known, expected_) &&
+           (!wanted || labels.contains(Label{.id = *wanted}.text()));
+  };
+  const Status connected = connect_();
+  auto labels = connected ? ListLabels() : std::optional(Result<Labels>(Fail(connected.error())));
+  const bool reconnect = may_reconnect && labels && labels->has_value() && !is_complete(labels->value());
+  if (reconnect) {
+    (void)token_.Reconnect();  // a slow login outlasts this call; any other failure shows in the next
+    labels = ListLabels();
   }
   searched_ = clock_.Mono();
-  Publish(labels);
+  postponed_ = !labels.has_value();
+  if (reconnect || postponed_) reconnected_ = searched_;  // the pause counts from the login's end
+  if (labels) Publish(*labels);
+  return reconnect;
 }
 
 void KeyCatalog::Publish(const Result<Labels>& labels) {
@@ -113,10 +157,12 @@ void KeyCatalog::Publish(const Result<Labels>& labels) {
   }
   NodeState& state = now_.state;
   now_.token = *labels;
-  now_.usable = CheckToken(*labels, state.known);
-  if (now_.usable) {
-    for (const std::string& label : *labels)
-      if (state.known.insert(label).second) state.unrecorded.insert(label);
+  now_.usable = CheckToken(*labels, state.known, expected_);
+  for (const std::string& text : *labels) {
+    if (!now_.usable || !state.known.insert(text).second) continue;
+    state.unrecorded.insert(text);
+    if (const auto label = ParseLabel(text); label && label->kind == Label::Kind::kKey)
+      state.uses[label->id.text()].first_seen = std::chrono::floor<std::chrono::seconds>(clock_.Now());
   }
   now_.versions = ReadVersions(*labels, state.known);
 }
@@ -126,6 +172,11 @@ void KeyCatalog::NoteUse(const KeyId& id, bool encrypted) {
   const std::scoped_lock lock(mutex_);
   LastUse& use = now_.state.uses[id.text()];
   (encrypted ? use.encrypt : use.decrypt) = now;
+}
+
+void KeyCatalog::NoteCreator(const KeyId& id, const std::string& node) {
+  const std::scoped_lock lock(mutex_);
+  now_.state.uses[id.text()].created_by = node;
 }
 
 void KeyCatalog::NoteRecorded(const std::string& label) {

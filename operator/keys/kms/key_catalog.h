@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/keys/kms/login_grace.h"
 #include "operator/keys/kms/node_state.h"
 #include "operator/keys/kms/versions.h"
 #include "src/base/clock.h"
@@ -31,39 +32,52 @@ class KeyCatalog {
   };
 
   // Reads STATE/known-keys.json. `connect` opens the token if it is not open; it is called by one thread at a time.
-  KeyCatalog(pkcs11::Token& token, std::function<Status()> connect, const std::string& state_dir, Clock& clock);
+  // For `expected`, see CheckToken.
+  KeyCatalog(pkcs11::Token& token, std::function<Status()> connect, const std::string& state_dir,
+             std::optional<KeyId> expected, Clock& clock);
 
   Snapshot snapshot() const;
   Result<Version> Current() const;
   // OK unless the file is there and could not be read: then nobody knows whether this node has used a key.
   Status CheckStateFile() const;
 
-  void Refresh();
-  void RefreshIfDue();  // does not wait for another thread's
+  // Waits for a slow login. Reconnects if the token lacks a known key, or `wanted`.
+  void Refresh(const std::optional<KeyId>& wanted = std::nullopt);
+  void RefreshIfDue();  // waits neither for another thread's, nor for a slow login
   // Searches the HSM for a key that is not known to be there: another plugin may just have created it.
-  // Errors: kNotFound, or why the token is not usable.
+  // Errors: kNotFound, kTransient during a login, or why the token is not usable.
   Result<Version> Find(const KeyId& id);
 
   void NoteUse(const KeyId& id, bool encrypted);
+  void NoteCreator(const KeyId& id, const std::string& node);
   void NoteRecorded(const std::string& label);
   // Writes the file if anything has changed. Nothing else waits for the disk.
   Status Save();
 
  private:
+  struct Miss {
+    MonoTime searched, reconnect_at;
+    Duration pause{0};  // between reconnects for this key
+  };
+
   std::optional<Version> Lookup(const KeyId& id) const;
-  Result<Labels> ListLabels(const Status& connected);
-  void Search(bool may_reconnect, const std::optional<KeyId>& wanted);
+  std::optional<Result<Labels>> ListLabels();
+  bool Search(bool may_reconnect, const std::optional<KeyId>& wanted);
+  void SearchForMissed(const KeyId& id);
   bool MayReconnect() const;
   void Publish(const Result<Labels>& labels);
 
   pkcs11::Token& token_;
   const std::function<Status()> connect_;
   const std::string file_;
+  const std::optional<KeyId> expected_;
   Clock& clock_;
 
-  std::mutex searching_;  // guards the next three, and is taken before mutex_
-  std::optional<MonoTime> searched_, reconnected_;
-  std::map<KeyId, MonoTime> missed_;
+  std::mutex searching_;                            // is taken before mutex_
+  std::optional<MonoTime> searched_, reconnected_;  // guarded by searching_
+  std::map<KeyId, Miss> missed_;                    // guarded by searching_
+  LoginGrace login_;                                // guarded by searching_
+  bool postponed_ = false;                          // the last search met a login; guarded by searching_
 
   mutable std::mutex saving_;  // guards the next two, and is taken before mutex_
   NodeState saved_;

@@ -12,6 +12,9 @@
 namespace rempart::keys::kms {
 namespace {
 
+constexpr std::size_t kMaxSkippedVersions = 64;  // a label can have any number
+constexpr char kUnknownRandom[] = "0000000000000000";
+
 std::unexpected<Error> TokenProblem(const char* reason, std::string message) {
   return Fail({.kind = ErrorKind::kConflict, .message = std::move(message), .reason = reason});
 }
@@ -33,6 +36,76 @@ std::vector<Label> LostMarkers(const Labels& token, const Labels& known) {
   return lost;
 }
 
+std::string ListOf(const auto& names) { return Printable(fmt::format("{}", fmt::join(names, ", ")), 400); }
+
+LastUse UseOf(const NodeFacts& facts, const KeyId& id) {
+  const auto use = facts.state.uses.find(id.text());
+  return use == facts.state.uses.end() ? LastUse{} : use->second;
+}
+
+// Numbers are consecutive, and a retired version keeps its markers. So a skipped number is a key that was deleted.
+std::vector<int> SkippedNumbers(const std::vector<Version>& versions) {
+  std::vector<int> skipped;
+  int next = 1;
+  for (const Version& version : versions) {
+    for (; next < version.id.version && skipped.size() < kMaxSkippedVersions; ++next) skipped.push_back(next);
+    next = version.id.version + 1;
+  }
+  return skipped;
+}
+
+// Fails for keys that the token lacks although this node has never seen them.
+Status CheckUnseenKeys(const NodeFacts& facts) {
+  const std::vector<Version> versions = ReadVersions(facts.token, facts.state.known);
+  std::vector<std::string> unknown;
+  for (const KeyId& id : facts.refused)
+    if (std::ranges::find(versions, id, &Version::id) == versions.end()) unknown.push_back(id.text());
+  if (!unknown.empty()) {
+    return Fail(Error::Conflict("the token lacks " + ListOf(unknown) +
+                                ", which an API server asks for. Copy the token from the node or backup that has it. "
+                                "If there is none, see rempart-keys kms recover"));
+  }
+  const std::vector<int> skipped = SkippedNumbers(versions);
+  if (skipped.empty()) return {};
+  return Fail(Error::Conflict("the token lacks version " + ListOf(skipped) +
+                              ", which was never retired. Restore a backup that has it. If there is none, see "
+                              "rempart-keys kms recover"));
+}
+
+// Copies of one token would each get a key of their own. So only one node may create keys: the one that created the
+// newest, or else the one whose token no other node has used.
+Status CheckMayCreateKey(const NodeFacts& facts) {
+  if (facts.shared_token || facts.other_nodes.empty()) return {};
+  const KeyId newest = ReadVersions(facts.token, facts.state.known).back().id;
+  if (UseOf(facts, newest).created_by == facts.node) return {};
+  return Fail(Error::Conflict(
+      fmt::format("this SoftHSM token is a copy, also used on {}: no other node would have a key that is created here. "
+                  "Run the command on the node that created {}, and copy its token to the others. If that node is "
+                  "gone or was renamed, add --force on one node only",
+                  ListOf(facts.other_nodes), newest.text())));
+}
+
+// The plugin never sees a Secret being rewritten. It can only tell when none can have been.
+Status CheckMayRetire(const NodeFacts& facts, const std::vector<Version>& versions, const KeyId& id) {
+  if (Status needed = CheckNeededKeys(facts); !needed) return needed;
+  bool encrypted = false;
+  WallTime rotated = WallTime::max();
+  for (const Version& newer : versions) {
+    if (newer.id <= id || newer.retired) continue;
+    const LastUse use = UseOf(facts, newer.id);
+    encrypted = encrypted || use.encrypt.has_value();
+    rotated = std::min(rotated, use.first_seen.value_or(WallTime()));
+  }
+  if (!encrypted) {
+    return Fail(Error::Conflict("no newer version has encrypted on node " + facts.node +
+                                " yet, so its API server has rewritten no Secret. Wait 4 minutes after the rotation, "
+                                "and rewrite all Secrets"));
+  }
+  if (!facts.shared_token || facts.other_nodes.empty() || facts.now >= rotated + kRotationSpreads) return {};
+  return Fail(Error::Conflict(fmt::format("the API servers of {} may write with it until {}. Rewrite all Secrets then",
+                                          ListOf(facts.other_nodes), FormatTime(rotated + kRotationSpreads))));
+}
+
 Label NextKey(const std::vector<Version>& versions, const std::string& random) {
   return {.id = {versions.empty() ? 1 : versions.back().id.version + 1, random}};
 }
@@ -50,11 +123,40 @@ Result<Version> FindVersion(const std::vector<Version>& versions, const std::vec
   return found.front();
 }
 
-Result<Plan> PlanRetire(const std::vector<Version>& versions, const Version& version) {
+Result<Plan> PlanInit(const NodeFacts& facts, const std::string& random) {
+  if (Status complete = CheckUnseenKeys(facts); !complete) return Fail(std::move(complete).error());
+  const std::vector<Version> versions = ReadVersions(facts.token, facts.state.known);
+  if (!versions.empty()) return Plan{.message = "the token already has the key " + versions.back().id.text()};
+  const Label key = NextKey(versions, random);
+  return Plan{{key},
+              "created " + key.id.text() +
+                  ". Back up the token before you encrypt Secrets with it. All other control plane nodes need this "
+                  "token: give them this key ID as REMPART_KMS_EXPECT_KEY"};
+}
+
+Result<Plan> PlanRotate(const Command& command, const NodeFacts& facts, const std::string& random) {
+  if (!command.force) {
+    if (const Status complete = CheckUnseenKeys(facts); !complete)
+      return Fail(Error::Conflict(complete.error().message + ". To rotate anyway, add --force"));
+    if (Status allowed = CheckMayCreateKey(facts); !allowed) return Fail(std::move(allowed).error());
+  }
+  const Label key = NextKey(ReadVersions(facts.token, facts.state.known), random);
+  return Plan{{key},
+              fmt::format("created {}. Back up the token now{}. In 4 minutes, rewrite all Secrets", key.id.text(),
+                          facts.shared_token ? "" : ", and copy it to all other control plane nodes")};
+}
+
+Result<Plan> PlanRetire(const Command& command, const NodeFacts& facts, const std::vector<Version>& versions,
+                        const Version& version) {
   const std::string id = version.id.text();
   if (version.id == versions.back().id)
     return Fail(Error::Conflict(id + " is the current version: rotate and rewrite all Secrets before you retire it"));
-  if (version.retired) return Plan{.message = id + " is already retired"};
+  if (version.retired)
+    return Plan{.message = id + " is already retired" + (version.present ? "" : ", and the token lacks its key")};
+  if (const Status due = CheckMayRetire(facts, versions, version.id); !due && !command.force) {
+    return Fail(Error::Conflict(
+        fmt::format("it is too early to retire {}: {}. To retire it anyway, add --force", id, due.error().message)));
+  }
   return Plan{{{version.id, Label::Kind::kRetired, version.changes + 1}},
               fmt::format("retired {0}. If anything still needs it, reads fail after an API server restarts or its "
                           "cache expires. To undo: rempart-keys kms unretire {0}",
@@ -70,36 +172,36 @@ Result<Plan> PlanUnretire(const Version& version) {
 
 // The markers come first, and the new key last: until it is there, the newest version is unusable and Status fails.
 // So no plugin ever falls back to an older key ID.
-Result<Plan> PlanRecover(const Command& command, const Labels& token, const Labels& known, const std::string& random) {
-  const std::vector<Version> versions = ReadVersions(token, known);
+Result<Plan> PlanRecover(const Command& command, const NodeFacts& facts, const std::string& random) {
+  const std::vector<Version> versions = AllVersions(facts);
   const std::set<std::string> lost = LostKeys(versions);
   if (std::set(command.arguments.begin(), command.arguments.end()) != lost) {
     return Fail(Error::Conflict(
         lost.empty()
             ? "no key is lost: run rempart-keys kms recover without key IDs"
-            : fmt::format("Secrets that were encrypted with {0} cannot be read without the right token. To give "
-                          "them up, run: rempart-keys kms recover {0}",
+            : fmt::format("Secrets that were encrypted with {0} cannot be read with this token. If no node and no "
+                          "backup has these keys, give them up: rempart-keys kms recover {0}",
                           fmt::join(lost, " "))));
   }
-  Plan plan{LostMarkers(token, known), "the token is accepted"};
+  Plan plan{LostMarkers(facts.token, facts.state.known), "the token is accepted"};
+  if (!lost.empty()) plan.message += " without " + ListOf(lost) + ", whose Secrets stay unreadable";
   for (const Version& version : versions)
     if (lost.contains(version.id.text()))
       plan.create.push_back({version.id, Label::Kind::kRetired, version.changes + 1});
   if (!versions.back().present || versions.back().retired) {
+    if (Status allowed = CheckMayCreateKey(facts); !allowed && !command.force) return Fail(std::move(allowed).error());
     plan.create.push_back(NextKey(versions, random));
     plan.message += "; the current version is " + plan.create.back().id.text();
   }
   return plan;
 }
 
-}  // namespace
-
-Status CheckToken(const Labels& token, const Labels& known) {
+Status CheckKnownLabels(const Labels& token, const Labels& known) {
   const std::vector<Version> found = ReadVersions(token, {}), expected = ReadVersions({}, known);
   if (found.empty() && expected.empty()) {
     return TokenProblem(kNotInitialized,
                         "the token has no key. If Secrets were encrypted before, restore the token from its backup. "
-                        "Otherwise run: rempart-keys kms init");
+                        "If another node has a key, use that node's token. Otherwise run: rempart-keys kms init");
   }
   if (found.empty()) {
     return TokenProblem(kEmptyToken, "the token is empty, but this node has used the key " + expected.back().id.text() +
@@ -117,33 +219,66 @@ Status CheckToken(const Labels& token, const Labels& known) {
   if (lacks.empty()) return {};
   return TokenProblem(kOlderToken, fmt::format("the token is an older copy, or keys were deleted: it lacks {}. Restore "
                                                "the newest backup. If there is none, see rempart-keys kms recover",
-                                               Printable(fmt::format("{}", fmt::join(lacks, ", ")), 400)));
+                                               ListOf(lacks)));
 }
 
-Result<Plan> PlanCommand(const Command& command, const Labels& token, const Labels& known, const std::string& random) {
-  if (command.verb == "list") return Plan{};
-  const Status right = CheckToken(token, known);
-  const std::string problem = right ? "" : right.error().reason;
-  const std::vector<Version> versions = ReadVersions(token, known);
-  if (command.verb == "init" && problem == kNotInitialized) {
-    const Label key = NextKey(versions, random);
-    return Plan{{key}, "created " + key.id.text() + ". Back up the token before you encrypt Secrets with it"};
+}  // namespace
+
+Status CheckToken(const Labels& token, const Labels& known, const std::optional<KeyId>& expected) {
+  Status right = CheckKnownLabels(token, known);
+  if (!expected || (!right && right.error().reason != kNotInitialized)) return right;
+  const std::vector<Version> found = ReadVersions(token, {});
+  if (std::ranges::find(found, *expected, &Version::id) != found.end()) return right;
+  return TokenProblem(kWrongToken, "the token lacks the cluster's key " + expected->text() +
+                                       " (REMPART_KMS_EXPECT_KEY): connect or copy the token that has it");
+}
+
+std::vector<Version> AllVersions(const NodeFacts& facts) {
+  Labels known = facts.state.known;
+  for (const KeyId& id : facts.refused) known.insert(Label{.id = id}.text());
+  for (const int number : SkippedNumbers(ReadVersions(facts.token, facts.state.known))) {
+    const bool named = std::ranges::find(facts.refused, number, &KeyId::version) != facts.refused.end();
+    if (!named) known.insert(Label{.id = {number, kUnknownRandom}}.text());
   }
-  if (command.verb == "recover" && (problem == kEmptyToken || problem == kOlderToken))
-    return PlanRecover(command, token, known, random);
+  return ReadVersions(facts.token, known);
+}
+
+Status CheckNeededKeys(const NodeFacts& facts) {
+  if (Status complete = CheckUnseenKeys(facts); !complete) return complete;
+  for (const Version& version : ReadVersions(facts.token, facts.state.known))
+    if (version.retired && facts.refused.contains(version.id)) return Fail(Error::Conflict(DescribeRetired(version)));
+  return {};
+}
+
+std::string DescribeRetired(const Version& version) {
+  if (version.present) {
+    return fmt::format("the key {0} is retired, but data in etcd still needs it: run rempart-keys kms unretire {0}",
+                       version.id.text());
+  }
+  return "the token lacks the retired key " + version.id.text() +
+         ", but data in etcd still needs it: restore the key and unretire it, or delete that data from etcd";
+}
+
+Result<Plan> PlanCommand(const Command& command, const NodeFacts& facts, const std::string& random) {
+  if (command.verb == "list") return Plan{};
+  const Status right = CheckToken(facts.token, facts.state.known, facts.expected);
+  const std::string problem = right ? "" : right.error().reason;
+  if (command.verb == "init" && (right || problem == kNotInitialized)) return PlanInit(facts, random);
+  const bool incomplete = right ? !CheckUnseenKeys(facts) : problem == kEmptyToken || problem == kOlderToken;
+  if (command.verb == "recover" && incomplete) return PlanRecover(command, facts, random);
   if (!right) return Fail(right.error());
 
-  if (command.verb == "init") return Plan{.message = "the token already has the key " + versions.back().id.text()};
-  if (command.verb == "recover") return Plan{.message = "the token is complete: there is nothing to recover"};
-  if (command.verb == "rotate") {
-    const Label key = NextKey(versions, random);
-    return Plan{{key}, "created " + key.id.text() + ". Back up the token now. In 4 minutes, rewrite all Secrets"};
-  }
+  if (command.verb == "recover") return Plan{.message = "this node knows of no key to give up: nothing was changed"};
+  if (command.verb == "rotate") return PlanRotate(command, facts, random);
   if (command.verb != "retire" && command.verb != "unretire")
     return Fail(Error::Invalid("unknown command " + Printable(command.verb, 32)));
+  const std::vector<Version> versions = ReadVersions(facts.token, facts.state.known);
   const auto version = FindVersion(versions, command.arguments);
-  if (!version) return Fail(version.error());
-  return command.verb == "retire" ? PlanRetire(versions, *version) : PlanUnretire(*version);
+  if (!version) {
+    const Status complete = CheckUnseenKeys(facts);
+    return Fail(complete || version.error().kind != ErrorKind::kNotFound ? version.error() : complete.error());
+  }
+  return command.verb == "retire" ? PlanRetire(command, facts, versions, *version) : PlanUnretire(*version);
 }
 
 }  // namespace rempart::keys::kms

@@ -24,6 +24,13 @@ std::optional<WallTime> ReadUseTime(const Json& object, const char* name) {
   return time ? std::optional(*time) : std::nullopt;
 }
 
+LastUse ReadUse(const Json& object) {
+  LastUse use{ReadUseTime(object, "lastEncrypt"), ReadUseTime(object, "lastDecrypt"), ReadUseTime(object, "firstSeen")};
+  if (const auto node = object.find("createdBy"); node != object.end() && node->is_string())
+    use.created_by = node->get<std::string>();
+  return use;
+}
+
 }  // namespace
 
 std::map<std::string, std::string> UseFields(const LastUse& use) {
@@ -35,7 +42,12 @@ std::map<std::string, std::string> UseFields(const LastUse& use) {
 
 std::string EncodeNodeState(const NodeState& state) {
   Json uses = Json::object();
-  for (const auto& [id, use] : state.uses) uses[id] = UseFields(use);
+  for (const auto& [id, use] : state.uses) {
+    std::map<std::string, std::string> fields = UseFields(use);
+    if (use.first_seen) fields["firstSeen"] = FormatTime(*use.first_seen);
+    if (!use.created_by.empty()) fields["createdBy"] = use.created_by;
+    uses[id] = fields;
+  }
   return Json{{"version", 1}, {"known", state.known}, {"unrecorded", state.unrecorded}, {"uses", uses}}.dump(2) + "\n";
 }
 
@@ -47,7 +59,7 @@ Result<NodeState> DecodeNodeState(std::string_view text) {
     return Fail(Error::Invalid("known, unrecorded: expected lists of key labels"));
   if (const auto uses = json->find("uses"); uses != json->end() && uses->is_object()) {
     for (const auto& [id, use] : uses->items())
-      if (ParseKeyId(id)) state.uses[id] = {ReadUseTime(use, "lastEncrypt"), ReadUseTime(use, "lastDecrypt")};
+      if (ParseKeyId(id)) state.uses[id] = ReadUse(use);
   }
   return state;
 }

@@ -12,8 +12,11 @@
 
 namespace rempart::keys::kms {
 
+// What this node knows about one version.
 struct LastUse {
   std::optional<WallTime> encrypt, decrypt;
+  std::optional<WallTime> first_seen;  // unknown if an earlier release saw it first
+  std::string created_by;              // this node's name, if it created the key: a cloned disk gets another name
   bool operator==(const LastUse&) const = default;
 };
 

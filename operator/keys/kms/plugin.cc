@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
@@ -19,6 +20,8 @@ namespace {
 
 constexpr std::chrono::seconds kCommandRecordWait{15};  // the ledger may have to be opened first
 constexpr std::chrono::minutes kIdleProbeEvery{1};      // for /readyz, while no API server asks
+constexpr std::size_t kMaxRefusedKeys = 16;
+constexpr char kKeyInfoMetric[] = "rempart_kms_key_info";
 constexpr std::string_view kProbeText = "0123456789abcdef0123456789abcdef", kProbeContext = "rempart-kms/v1/probe";
 
 // The associated data of a seed. It is part of what is stored in etcd, so it can never change.
@@ -42,6 +45,8 @@ std::string RefusalReason(const Error& error) {
   }
 }
 
+MetricLabels KeyInfoLabels(const KeyId& id) { return {{"key_id", id.text()}, {"version", std::to_string(id.version)}}; }
+
 const char* EventOf(Label::Kind kind) {
   if (kind == Label::Kind::kKey) return "key-made";
   return kind == Label::Kind::kRetired ? "version-retired" : "version-unretired";
@@ -59,21 +64,35 @@ Plugin::Plugin(const PluginDeps& deps, PluginOptions options)
     : token_(deps.token),
       clock_(deps.clock),
       metrics_(deps.metrics),
+      list_nodes_(deps.list_nodes),
       options_(std::move(options)),
       healthy_(metrics_.GetGauge("rempart_kms_healthy", "1 if Status succeeds")),
       current_version_(metrics_.GetGauge("rempart_kms_current_version", "The key version that encrypts")),
-      catalog_(deps.token, deps.connect, options_.state_dir, deps.clock),
-      recorder_(deps.open_ledger, deps.clock, deps.metrics) {}
+      catalog_(deps.token, deps.connect, options_.state_dir, options_.expected_key, deps.clock),
+      recorder_(deps.open_ledger, deps.clock, deps.metrics),
+      login_(deps.token, deps.clock) {
+  // An alert sees the first refusal only if the series was there before.
+  for (const char* result : {"Retired", "UnknownKey"}) (void)Requests("decrypt", result);
+}
 
 Plugin::~Plugin() {
   FlushRefusals(true);
   RecordChanges();
 }
 
-Result<std::string> Plugin::CheckStatus() { return Check(kProbeValidFor); }
+void Plugin::Connect() {
+  catalog_.Refresh();
+  (void)Check(kProbeValidFor);
+  ExportKeys();
+}
+
+Result<std::string> Plugin::CheckStatus() {
+  // A search can take longer than the API server waits. So while the key works, only Maintain searches.
+  if (!catalog_.Current()) catalog_.RefreshIfDue();
+  return Check(kProbeValidFor);
+}
 
 Result<std::string> Plugin::Check(Duration probe_valid_for) {
-  catalog_.RefreshIfDue();
   auto status = CheckCurrentKey(probe_valid_for);
   Report(status);
   return status;
@@ -93,16 +112,21 @@ Result<std::string> Plugin::CheckCurrentKey(Duration probe_valid_for) {
 // Decrypts too: an HSM's policy can forbid that alone, and then no API server could start.
 Status Plugin::ProbeKey(const KeyId& id, Duration valid_for) {
   const std::scoped_lock probing(probing_);
-  if (probe_ && probe_->id == id && clock_.Mono() - probe_->at < (probe_->result ? valid_for : kProbeValidFor))
-    return probe_->result;
+  const bool probed = probe_ && probe_->id == id, worked = probed && probe_->result.has_value();
+  // After a login, the key must prove at once that it still works.
+  const Duration fresh_for = !worked ? Duration(kProbeValidFor) : login_.begun() ? Duration(0) : valid_for;
+  if (probed && clock_.Mono() - probe_->at < fresh_for) return probe_->result;
+  if (worked && login_.Applies()) return {};
   const std::string label = KeyLabelOf(id);
   const auto sealed = token_.Encrypt(label, kProbeText, kProbeContext);
   const auto opened = sealed ? token_.Decrypt(label, *sealed, kProbeContext) : sealed;
+  if (!opened && worked && login_.Applies()) return {};
   Status result;
   if (!opened || *opened != kProbeText) {
     result = Fail(Error::Transient(fmt::format("the HSM cannot encrypt and decrypt with {}: {}", id.text(),
                                                opened ? "the result differs" : opened.error().message)));
   }
+  if (result) login_.End();
   probe_ = Probe{id, clock_.Mono(), result};
   return result;
 }
@@ -153,12 +177,7 @@ Result<std::string> Plugin::DecryptAndRecord(std::string_view ciphertext, const 
     return Fail(Error::Invalid(fmt::format("ciphertext: expected 1 to {} bytes", kMaxCiphertext)));
   const auto version = catalog_.Find(id);
   if (!version) return Fail(version.error());
-  if (version->retired) {
-    return Fail(
-        Error::Denied(fmt::format("the key {0} is retired, but this data still needs it: run rempart-keys kms "
-                                  "unretire {0}",
-                                  id.text())));
-  }
+  if (version->retired) return Fail(Error::Denied(DescribeRetired(*version)));
   auto plaintext = token_.Decrypt(KeyLabelOf(id), ciphertext, SeedContext(id));
   if (!plaintext) return plaintext;
   if (Status recorded = RecordUse("decrypt", id, uid); !recorded) {
@@ -189,11 +208,9 @@ Status Plugin::RecordUse(const char* operation, const KeyId& id, const std::stri
 // recorded at once, and the others as one count for each kRefusalWindow.
 void Plugin::Finish(const char* operation, const std::optional<KeyId>& id, const std::string& uid, const Error* error) {
   const std::string reason = error == nullptr ? "OK" : RefusalReason(*error);
-  metrics_
-      .GetCounter("rempart_kms_requests_total", "Encrypt and Decrypt calls",
-                  {{"operation", operation}, {"result", reason}})
-      .Add();
+  Requests(operation, reason).Add();
   if (error == nullptr) return;
+  if (id && reason != "InvalidRequest" && reason != "Unavailable") NoteRefused(*id);
   LedgerEntry entry{.event = "refusal", .operation = operation, .node = options_.node, .reason = reason};
   // Only a retired key is known to exist: a caller could invent any number of other IDs.
   const bool by_key = id && reason == "Retired";
@@ -217,6 +234,26 @@ void Plugin::Finish(const char* operation, const std::optional<KeyId>& id, const
   recorder_.WriteOrKeep(std::move(entry), kUseRecordWait);
 }
 
+Counter Plugin::Requests(const char* operation, const std::string& result) {
+  return metrics_.GetCounter("rempart_kms_requests_total", "Encrypt and Decrypt calls",
+                             {{"operation", operation}, {"result", result}});
+}
+
+void Plugin::NoteRefused(const KeyId& id) {
+  const std::scoped_lock lock(mutex_);
+  refused_keys_[id] = clock_.Mono();
+  if (refused_keys_.size() > kMaxRefusedKeys)
+    refused_keys_.erase(std::ranges::min_element(refused_keys_, {}, [](const auto& key) { return key.second; }));
+}
+
+// A key that decrypts again may be retired again, once the Secrets are rewritten.
+void Plugin::ForgetRestoredKeys() {
+  const std::vector<Version> versions = catalog_.snapshot().versions;
+  const std::scoped_lock lock(mutex_);
+  for (const Version& version : versions)
+    if (version.present && !version.retired) refused_keys_.erase(version.id);
+}
+
 void Plugin::FlushRefusals(bool all) {
   std::vector<LedgerEntry> due;
   {
@@ -232,9 +269,27 @@ void Plugin::FlushRefusals(bool all) {
 }
 
 void Plugin::Maintain() {
+  catalog_.RefreshIfDue();
   (void)Check(kIdleProbeEvery);
+  ExportKeys();
+  ForgetRestoredKeys();
   FlushRefusals(false);
   RecordChanges();
+}
+
+// No node sees another's token, so only Prometheus can tell that they differ.
+void Plugin::ExportKeys() {
+  std::set<KeyId> ids;
+  for (const Version& version : ReadVersions(catalog_.snapshot().token, {})) ids.insert(version.id);
+  const std::scoped_lock lock(mutex_);
+  for (const KeyId& id : exported_keys_)
+    if (!ids.contains(id)) metrics_.RemoveGauge(kKeyInfoMetric, KeyInfoLabels(id));
+  for (const KeyId& id : ids) {
+    if (!exported_keys_.contains(id))
+      metrics_.GetGauge(kKeyInfoMetric, "1 for each key version in the token, retired or not", KeyInfoLabels(id))
+          .Set(1);
+  }
+  exported_keys_ = std::move(ids);
 }
 
 // Every new label is recorded, whichever plugin created it. It is saved as unrecorded first, so that after a crash it
@@ -259,14 +314,41 @@ void Plugin::RecordChanges() {
     log::Error("cannot save which keys this node has used", {{"error", saved.error()}});
 }
 
-Result<Json> Plugin::Run(const Command& command) {
-  const std::scoped_lock commanding(commanding_);
-  catalog_.Refresh();
+NodeFacts Plugin::Facts(const KeyCatalog::Snapshot& seen) const {
+  NodeFacts facts{.token = seen.token,
+                  .state = seen.state,
+                  .expected = options_.expected_key,
+                  .node = options_.node,
+                  .shared_token = options_.shared_token,
+                  .now = clock_.Now()};
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [id, asked] : refused_keys_)
+    if (clock_.Mono() - asked < kRefusedKeyCounts) facts.refused.insert(id);
+  return facts;
+}
+
+Result<Plan> Plugin::Decide(const Command& command) {
+  // The admin may just have restored a key that was refused.
+  const std::vector<Version> before = AllVersions(Facts(catalog_.snapshot()));
+  const auto lacking = std::ranges::find_if(before, [](const Version& one) { return !one.present && !one.retired; });
+  catalog_.Refresh(lacking == before.end() ? std::nullopt : std::optional(lacking->id));
   const KeyCatalog::Snapshot seen = catalog_.snapshot();
   if (!seen.usable && seen.usable.error().kind == ErrorKind::kTransient) return Fail(seen.usable.error());
+  NodeFacts facts = Facts(seen);
+  if (command.verb == "rotate" || command.verb == "retire" || command.verb == "recover") {
+    auto nodes = list_nodes_();
+    if (!nodes) return Fail(std::move(nodes).error().While("find the nodes that use the token"));
+    facts.other_nodes = *std::move(nodes);
+    std::erase(facts.other_nodes, options_.node);
+  }
   const auto random = crypto::SecretBytes(8);
   if (!random) return Fail(random.error());
-  const auto plan = PlanCommand(command, seen.token, seen.state.known, ToHex(*random));
+  return PlanCommand(command, facts, ToHex(*random));
+}
+
+Result<Json> Plugin::Run(const Command& command) {
+  const std::scoped_lock commanding(commanding_);
+  const auto plan = Decide(command);
   if (!plan) return Fail(plan.error());
   Status applied;
   if (!plan->create.empty()) {
@@ -274,6 +356,8 @@ Result<Json> Plugin::Run(const Command& command) {
     catalog_.Refresh();
   }
   (void)CheckStatus();
+  ExportKeys();
+  ForgetRestoredKeys();
   RecordChanges();
   if (!applied) return Fail(std::move(applied).error());
   return Describe(plan->message);
@@ -295,14 +379,16 @@ Status Plugin::Apply(const Command& command, const Plan& plan) {
   LedgerEntry entry{.event = "command",
                     .operation = command.verb,
                     .node = options_.node,
-                    .reason = fmt::format("{}", fmt::join(labels, " "))};
+                    .reason = fmt::format("{}{}", fmt::join(labels, " "), command.force ? "; with --force" : "")};
   if (command.verb == "unretire" && !options_.require_ledger) {  // it ends an outage, so nothing may prevent it
     recorder_.WriteOrKeep(std::move(entry), kCommandRecordWait);
   } else if (Status recorded = recorder_.Write(std::move(entry), kCommandRecordWait); !recorded) {
     return Fail(
         Error::Transient("nothing was changed, because the ledger is unavailable: " + recorded.error().message));
   }
-  for (const std::string& label : labels) {
+  for (const Label& planned : plan.create) {
+    const std::string label = planned.text();
+    if (planned.kind == Label::Kind::kKey) catalog_.NoteCreator(planned.id, options_.node);
     if (const Status made = token_.Make(label, pkcs11::KeyType::kAes256); !made) {
       return Fail(Error::Transient(
           fmt::format("create {}: {}. It may exist anyway: see rempart-keys kms list", label, made.error().message)));
@@ -313,8 +399,9 @@ Status Plugin::Apply(const Command& command, const Plan& plan) {
 
 Json Plugin::Describe(const std::string& message) const {
   KeyCatalog::Snapshot seen = catalog_.snapshot();
+  const NodeFacts facts = Facts(seen);
   Json versions = Json::array();
-  for (const Version& version : seen.versions) {
+  for (const Version& version : AllVersions(facts)) {
     const std::string id = version.id.text();
     Json row = UseFields(seen.state.uses[id]);
     row["version"] = version.id.version;
@@ -324,10 +411,12 @@ Json Plugin::Describe(const std::string& message) const {
     versions.push_back(std::move(row));
   }
   const Status ready = Ready(), ledger = recorder_.Check();
+  const Status whole = ready ? CheckNeededKeys(facts) : ready;
   return {{"version", 1},
           {"node", options_.node},
           {"message", message},
-          {"problem", ready ? "" : Printable(ready.error().message, 2000)},
+          {"healthy", ready.has_value()},
+          {"problem", whole ? "" : Printable(whole.error().message, 2000)},
           {"ledgerProblem", ledger ? "" : Printable(ledger.error().message, 2000)},
           {"versions", std::move(versions)}};
 }

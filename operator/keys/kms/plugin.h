@@ -9,11 +9,14 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "operator/keys/kms/key_catalog.h"
 #include "operator/keys/kms/kms_plan.h"
+#include "operator/keys/kms/login_grace.h"
 #include "operator/keys/kms/recorder.h"
 #include "src/base/clock.h"
 #include "src/base/json.h"
@@ -28,6 +31,7 @@ inline constexpr std::size_t kMaxCiphertext = 1024, kMaxPlaintext = kMaxCipherte
 inline constexpr std::chrono::seconds kProbeValidFor{3};
 inline constexpr std::chrono::seconds kUseRecordWait{1};  // well within the API server's timeout of 3 s
 inline constexpr std::chrono::minutes kRefusalWindow{10};
+inline constexpr std::chrono::minutes kRefusedKeyCounts{5};  // commands report a refused key for this long
 
 // All of them outlive the Plugin.
 struct PluginDeps {
@@ -36,12 +40,15 @@ struct PluginDeps {
   LedgerOpener open_ledger;
   Clock& clock;
   Metrics& metrics;
+  std::function<Result<std::vector<std::string>>()> list_nodes;  // those with a ledger key in the token
 };
 
 struct PluginOptions {
   std::string state_dir;
   std::string node;
-  bool require_ledger = false;  // no record, no use; otherwise records wait in memory while the ledger fails
+  bool require_ledger = false;        // no record, no use; otherwise records wait in memory while the ledger fails
+  bool shared_token = true;           // see NodeFacts
+  std::optional<KeyId> expected_key;  // see CheckToken
 };
 
 struct Encrypted {
@@ -57,7 +64,11 @@ class Plugin {
   Plugin(const Plugin&) = delete;
   Plugin& operator=(const Plugin&) = delete;
 
-  // KMS v2's Status: the current key ID, if that key has encrypted and decrypted within kProbeValidFor.
+  // Connects to the HSM and finds the keys. Waits for a slow login.
+  void Connect();
+
+  // KMS v2's Status: the current key ID, if that key has encrypted and decrypted within kProbeValidFor. During a login
+  // the last result stands, for at most kLoginGrace.
   Result<std::string> CheckStatus();
   Result<Encrypted> Encrypt(std::string_view plaintext, const std::string& uid);
   Result<std::string> Decrypt(std::string_view ciphertext, const std::string& key_id, const std::string& uid);
@@ -92,11 +103,18 @@ class Plugin {
   void FlushRefusals(bool all);
   void RecordChanges();
   Status Apply(const Command& command, const Plan& plan);
+  void ExportKeys();
+  void ForgetRestoredKeys();
+  Counter Requests(const char* operation, const std::string& result);
+  void NoteRefused(const KeyId& id);
+  NodeFacts Facts(const KeyCatalog::Snapshot& seen) const;
+  Result<Plan> Decide(const Command& command);
   Json Describe(const std::string& message) const;
 
   pkcs11::Token& token_;
   Clock& clock_;
   Metrics& metrics_;
+  const std::function<Result<std::vector<std::string>>()> list_nodes_;
   const PluginOptions options_;
   const Gauge healthy_, current_version_;
   KeyCatalog catalog_;
@@ -107,10 +125,13 @@ class Plugin {
   std::string save_error_;
   std::mutex probing_;
   std::optional<Probe> probe_;  // guarded by probing_
+  LoginGrace login_;            // guarded by probing_
 
   mutable std::mutex mutex_;  // guards all that follows
   Result<std::string> status_ = Fail(Error::Transient("the HSM is not connected yet"));
   std::map<std::string, Refusals> refusals_;  // by operation, reason and key
+  std::map<KeyId, MonoTime> refused_keys_;    // when each was last asked for
+  std::set<KeyId> exported_keys_;
 };
 
 }  // namespace rempart::keys::kms

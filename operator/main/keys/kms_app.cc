@@ -13,10 +13,12 @@
 #include <string_view>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "operator/keys/hsm/hsm.h"
 #include "operator/keys/kms/grpc/grpc_adapter.h"
 #include "operator/keys/kms/plugin.h"
+#include "operator/keys/model/key_label.h"
 #include "operator/main/keys/kms_options.h"
 #include "operator/main/keys/kms_socket.h"
 #include "src/base/log.h"
@@ -36,9 +38,19 @@ constexpr std::chrono::milliseconds kLockRetry{100};
 constexpr std::chrono::seconds kLockWait{30};  // a command, or a plugin that is starting or stopping, has the lock
 constexpr std::chrono::seconds kSoftHsmPinRetry{15};
 constexpr std::chrono::minutes kHsmStuck{5};
+constexpr char kKmsRegionPrefix[] = "kms.";  // a node's ledger has the region kms.NODE
 
 std::string AdminSocket(const KmsOptions& options) { return options.state_dir + "/admin.sock"; }
 std::string RefusedPinFile(const KmsOptions& options) { return options.state_dir + "/refused-pin"; }
+bool UsesSoftHsm(const KmsOptions& options) { return options.hsm.module.ends_with("/libsofthsm2.so"); }
+
+Result<std::vector<std::string>> ListKmsNodes(pkcs11::Token& token) {
+  const std::string prefix = keys::LedgerKeyLabel(kKmsRegionPrefix);
+  auto nodes = token.List(prefix);
+  if (!nodes) return nodes;
+  for (std::string& label : *nodes) label.erase(0, prefix.size());
+  return nodes;
+}
 
 // Each node has a ledger, a signing key and an anchor of its own, also on a shared HSM. Unless the ledger is required,
 // a refused one is set aside at once: it stays as evidence, and waiting for an admin would only lose records.
@@ -46,16 +58,22 @@ Result<std::unique_ptr<keys::Ledger>> OpenKmsLedger(const KmsOptions& options, p
                                                     Metrics& metrics) {
   LedgerFlags flags = options.ledger;
   const auto open = [&] {
-    return OpenServiceLedger(flags, options.state_dir, "kms." + options.node, 0, token, clock, metrics);
+    return OpenServiceLedger(flags, options.state_dir, kKmsRegionPrefix + options.node, 0, token, clock, metrics);
   };
   auto ledger = open();
-  if (ledger || ledger.error().reason != keys::kLedgerRefused || options.require_ledger) return ledger;
+  if (ledger || ledger.error().reason != keys::kLedgerRefused) return ledger;
   constexpr std::string_view kFlag = "--new-ledger ";
   const std::string& message = ledger.error().message;
   const std::size_t flag = message.rfind(kFlag);
   if (flag == std::string::npos) return ledger;
   const std::size_t name = flag + kFlag.size();
-  flags.new_ledger = {message.substr(name, message.find(' ', name) - name)};
+  const std::string refused = message.substr(name, message.find(' ', name) - name);
+  if (options.require_ledger) {  // the key service's advice names a chart value, and the plugin has no chart
+    ledger.error().message = fmt::format("{0}{1} (REMPART_NEW_LEDGER={1} in the static pod or in /etc/rempart-kms/env)",
+                                         message.substr(0, name), refused);
+    return ledger;
+  }
+  flags.new_ledger = {refused};
   log::Error("the ledger is damaged or was changed; setting it aside",
              {{"error", message.substr(0, message.rfind(". ", flag))}});
   return open();
@@ -69,13 +87,18 @@ struct LocalPlugin {
                 .connect = [this, &options, &clock] { return Connect(options, clock); },
                 .open_ledger = [this, &options, &clock] { return OpenKmsLedger(options, hsm, clock, metrics); },
                 .clock = clock,
-                .metrics = metrics},
-               {.state_dir = options.state_dir, .node = options.node, .require_ledger = options.require_ledger}) {}
+                .metrics = metrics,
+                .list_nodes = [this] { return ListKmsNodes(hsm); }},
+               {.state_dir = options.state_dir,
+                .node = options.node,
+                .require_ledger = options.require_ledger,
+                .shared_token = !UsesSoftHsm(options),
+                .expected_key = options.expected_key}) {}
 
   // A refused PIN is not tried again, because that can lock an HSM. SoftHSM never locks, and there the cause may be a
   // wrong or half restored token that is about to be replaced.
   Status Connect(const KmsOptions& options, Clock& clock) {
-    if (options.hsm.module.ends_with("/libsofthsm2.so") && clock.Mono() >= retry_pin_at) {
+    if (UsesSoftHsm(options) && clock.Mono() >= retry_pin_at) {
       retry_pin_at = clock.Mono() + kSoftHsmPinRetry;
       (void)unlink(RefusedPinFile(options).c_str());
     }
@@ -109,7 +132,7 @@ Status ServeOn(UnixListener& listener, const KmsOptions& options, Clock& clock, 
   const auto monitoring = ServeHealthAndMetrics(options, awaited, local.metrics);
   if (!monitoring) log::Error("running without health and metrics endpoints", {{"error", monitoring.error()}});
 
-  (void)plugin.CheckStatus();  // connects to the HSM, while an API server's first call waits in the socket
+  plugin.Connect();  // meanwhile, an API server's first call waits in the socket
   const auto kms = GrpcServer::Start(GrpcServer::Service::kKms, plugin);
   const auto admin = GrpcServer::Start(GrpcServer::Service::kAdmin, plugin);
   if (!kms || !admin) return Fail(kms ? admin.error() : kms.error());
@@ -187,7 +210,7 @@ int PrintResult(const std::string& verb, const std::string& output, const Result
   if (const std::string ledger = result->value("ledgerProblem", ""); !ledger.empty())
     complain("the ledger is unavailable: " + ledger);
   const std::string problem = result->value("problem", "");
-  if (!problem.empty()) complain("the plugin is unhealthy: " + problem);
+  if (!problem.empty()) complain((result->value("healthy", false) ? "" : "the plugin is unhealthy: ") + problem);
   return verb == "list" && !problem.empty() ? 1 : 0;  // a change that was made must not be repeated
 }
 

@@ -21,6 +21,7 @@ struct KmsOptions : DaemonOptions {
   pkcs11::TokenOptions hsm;
   LedgerFlags ledger;
   bool require_ledger = false;
+  std::optional<keys::kms::KeyId> expected_key;
 };
 
 // argv[0] is "kms". `hostname` is the default of --node.

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import pytest
 
-pytest.register_assert_rewrite("kms_control_plane", "kms_status")
+pytest.register_assert_rewrite("kms_control_plane", "kms_status", "kms_two_api_servers")
 
 from kms_control_plane import ControlPlane, Scenario  # noqa: E402
 
@@ -38,6 +38,6 @@ def scenario_results(request: pytest.FixtureRequest) -> Iterator[dict[Scenario, 
     results: dict[Scenario, Future[None]] = {one: Future() for one in parameters if isinstance(one, Scenario)}
     with ExitStack() as stack:
         for scenario in results:
-            plane = stack.enter_context(ControlPlane(stack.enter_context(KmsPlugin()), scenario.encrypted))
+            plane = stack.enter_context(ControlPlane(stack.enter_context(KmsPlugin(plain=scenario.plain)), scenario.encrypted))
             threading.Thread(target=run, args=(scenario, plane), daemon=True).start()  # SIGTERM must not wait for it
         yield results

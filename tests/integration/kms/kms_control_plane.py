@@ -7,12 +7,14 @@ import threading
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
+from pathlib import Path
 
 from lib import etcd
 from lib.api import Object, load
-from lib.cluster import Cluster
+from lib.cluster import Cluster, ClusterClient
 from lib.kms_plugin import SHIPPED, SHIPPED_SOCKET, KmsPlugin
 from lib.net import NO_ANSWER
+from lib.process import Process
 from lib.wait import wait_until
 
 KEY_ID = re.compile(rb"rempart-v[0-9]+-[0-9a-f]{16}")  # as docs/kms.md counts them
@@ -59,14 +61,15 @@ class ControlPlane(Cluster):
     def kms_is_healthy(self) -> bool:
         return self.api.send("GET", "/readyz/kms-providers").ok
 
-    def write(self, name: str, **query: object) -> None:
+    def write(self, name: str, through: ClusterClient | None = None, **query: object) -> None:
         value = "plain-" + os.urandom(12).hex()
-        self.api.create({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": {"password": value}}, "default", **query)
+        secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": {"password": value}}
+        (through or self).api.create(secret, "default", **query)
         if "dryRun" not in query:
             self.written[name] = value
 
-    def assert_all_readable(self) -> None:
-        secrets = self.api.items("Secret", "default")
+    def assert_all_readable(self, through: ClusterClient | None = None) -> None:
+        secrets = (through or self).api.items("Secret", "default")
         assert {one["metadata"]["name"]: base64.b64decode(one["data"]["password"]).decode() for one in secrets} == self.written
 
     def migrate(self) -> None:
@@ -81,9 +84,34 @@ class ControlPlane(Cluster):
         return Counter(found.decode() for value in self.stored().values() for found in KEY_ID.findall(value))
 
 
+class SecondApiServer(ClusterClient):
+    """Another kube-apiserver on the control plane's etcd, with the same flags and a plugin of its own. `process` runs at once."""
+
+    def __init__(self, plane: ControlPlane, plugin: KmsPlugin) -> None:
+        first, port = plane.api.server.rpartition(":")[2], plane.first_port + 6  # a cluster reserves ten ports, and uses six
+        config, kubeconfig = plugin.folder / "encryption-config.yaml", plugin.folder / "kubeconfig"
+        config.write_text(plane.shipped.replace(str(plane.plugin.socket), str(plugin.socket)))
+        kubeconfig.write_text(plane.kubeconfig.read_text().replace(f":{first}\n", f":{port}\n"))
+        pid = int((plane.state / "pids/kube-apiserver.pid").read_text())
+        command = Path(f"/proc/{pid}/cmdline").read_text().split("\0")[:-1]
+        # Of a flag that is given twice, the last counts.
+        self.process = Process("second-apiserver", *command, f"--secure-port={port}", f"--encryption-provider-config={config}")
+        super().__init__(kubeconfig)
+        assert self.api.server != plane.api.server
+
+    def wait_until_ready(self) -> None:
+        def is_ready() -> bool:
+            if not self.process.running():  # it exits if a post-start hook times out, which happens on a busy machine
+                self.process.start()
+            return self.api.send("GET", "/readyz").ok
+
+        wait_until("the second API server to be ready", is_ready, 240, retry=NO_ANSWER, interval=0.5)
+
+
 @dataclass(frozen=True)
 class Scenario:
     """A case that runs in the background: see conftest.py."""
 
     run: Callable[[KmsPlugin, ControlPlane], None]
     encrypted: bool  # whether the API server uses the plugin from the start
+    plain: bool = False  # see KmsPlugin

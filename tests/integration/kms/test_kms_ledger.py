@@ -54,7 +54,7 @@ def test_changed_ledger_is_set_aside_unless_it_is_required(plugin: KmsPlugin, de
     segment = ledger.segments(plugin.state)[-1]
     segment.write_text(segment.read_text().replace("first-call", "other-call"))
     plugin.start("--require-ledger")
-    plugin.wait_for_error("--new-ledger")
+    plugin.wait_for_error("REMPART_NEW_LEDGER=")
     assert "--require-ledger" in decrypt("strict")
     plugin.stop()
 

@@ -6,6 +6,7 @@ from concurrent.futures import Future
 import pytest
 from kms_control_plane import ENCRYPTED_PREFIX, ControlPlane, Scenario
 from kms_status import status_says_encrypted_only_when_all_secrets_are
+from kms_two_api_servers import two_api_servers_with_different_keys_are_detected_and_repaired
 
 from lib import ledger
 from lib.api import ApiError
@@ -65,11 +66,12 @@ def rotate_twice_without_migration(plugin: KmsPlugin, plane: ControlPlane) -> st
 
 def retire_too_early(plugin: KmsPlugin, plane: ControlPlane) -> None:
     assert "is the current version" in plugin.failure("retire", 3)
-    plugin.command("retire", 1)
+    plugin.command("retire", 1)  # version 3 has encrypted, and the plugin cannot see that no Secret was rewritten
     plane.assert_all_readable()  # from the API server's cache: this is why docs/kms.md counts key IDs in etcd
     plane.restart_api_server()
     with pytest.raises(ApiError, match=f"unretire {plane.first_key}"):
         plane.api.get("Secret", "first", "default")
+    assert f"unretire {plane.first_key}" in plugin.problem()["problem"]
     plugin.command("unretire", 1)
     plane.wait_until_ready()
     plane.assert_all_readable()
@@ -141,6 +143,7 @@ def hsm_outage_and_empty_token_lose_no_secret(plugin: KmsPlugin, plane: ControlP
     Scenario(hsm_outage_and_empty_token_lose_no_secret, encrypted=True),
     Scenario(secrets_survive_migration_rotation_and_retirement, encrypted=False),
     Scenario(status_says_encrypted_only_when_all_secrets_are, encrypted=False),
+    Scenario(two_api_servers_with_different_keys_are_detected_and_repaired, encrypted=True, plain=True),
 ], ids=lambda scenario: scenario.run.__name__)
 def test_scenario(scenario: Scenario, scenario_results: dict[Scenario, Future[None]]) -> None:
     scenario_results[scenario].result()  # raises the scenario's failure

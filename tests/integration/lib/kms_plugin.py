@@ -5,19 +5,28 @@ import re
 import shutil
 import subprocess
 import urllib.parse
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from socket import SocketType
 from typing import Self
 
-from lib.api import Objects
+from lib.api import Object, Objects
 from lib.net import http_get
 from lib.paths import BIN, ROOT, temp_dir
 from lib.process import Process, run
+from lib.softhsm import MODULE
 from lib.wait import wait_until
 
 SHIPPED = ROOT / "deploy/kms"
 SHIPPED_SOCKET = "/run/rempart/kms.sock"
 SEED = bytes(range(32))  # the API server has the plugin encrypt a seed of this size
+
+
+def documented(words: str) -> str:
+    """Returns the one command line of docs/kms.md that has these words."""
+    (line,) = (one.strip() for one in (ROOT / "docs/kms.md").read_text().splitlines() if one.startswith("    ") and words in one)
+    return line
 
 
 def encode(*fields: bytes) -> bytes:
@@ -44,9 +53,12 @@ def decode(message: bytes) -> list[bytes]:
 
 
 class KmsPlugin:
-    """It runs after `start`, and `with` stops it. Its HSM is SoftHSM behind tests/support/faulty_hsm.cc, which reads the file `faults`."""
+    """It runs after `start`, and `with` stops it. Its HSM is SoftHSM behind tests/support/faulty_hsm.cc, which reads the file `faults`.
 
-    def __init__(self, pin: str = "12345678") -> None:
+    The plugin takes that module for a network HSM. With `plain`, it gets SoftHSM's own. With `token_of`, it is another node of that plugin's cluster.
+    """
+
+    def __init__(self, pin: str = "12345678", *, plain: bool = False, node: str = "a", token_of: "KmsPlugin | None" = None) -> None:
         self.folder = folder = temp_dir("kms")
         self.program, self.socket, self.state = BIN / "rempart-keys", folder / "kms.sock", folder / "state"
         self.tokens, self.faults = folder / "tokens", folder / "faults/now"
@@ -59,7 +71,8 @@ class KmsPlugin:
             **{name: None for name in os.environ if not name.endswith("SAN_OPTIONS")},
             "SOFTHSM2_CONF": str(folder / "softhsm2.conf"),
             "FAULTY_HSM": str(self.faults),
-            "REMPART_HSM_MODULE": str(BIN / "faulty_hsm.so"),
+            "REMPART_HSM_MODULE": MODULE if plain else str(BIN / "faulty_hsm.so"),
+            "REMPART_NODE": node,
             "REMPART_HSM_TOKEN": "rempart-kms",
             "REMPART_HSM_PIN_FILE": str(folder / "pin"),
             "REMPART_STATE_DIR": str(self.state),
@@ -68,7 +81,10 @@ class KmsPlugin:
             "REMPART_METRICS_ADDR": "127.0.0.1:0",
         }
         self.tokens.mkdir()
-        run(self.program, "prepare-token", env=self.env)
+        if token_of:
+            self.receive_token(token_of)
+        else:
+            run(self.program, "prepare-token", env=self.env)
 
     def start(self, *flags: str, activated: SocketType | None = None) -> None:
         """`activated` is a listening socket, which is passed as systemd does."""
@@ -108,6 +124,10 @@ class KmsPlugin:
 
     def versions(self) -> Objects:
         return json.loads(self.command("list", "-o", "json"))["versions"]
+
+    def problem(self) -> Object:
+        """Returns the JSON of a `list` that must fail."""
+        return json.loads(run(self.program, "kms", "list", "-o", "json", env=self.env, status=1).stdout)
 
     def initialize(self) -> str:
         """Returns the first key ID."""
@@ -151,6 +171,21 @@ class KmsPlugin:
         self.tokens.rename(self.folder / "former")
         (self.folder / "next").rename(self.tokens)
         shutil.rmtree(self.folder / "former")
+
+    @contextmanager
+    def stopped(self) -> Iterator[None]:
+        running = self.process and self.process.running()
+        if running:
+            self.stop()
+        yield
+        if running:
+            self.start()
+
+    def receive_token(self, source: "KmsPlugin") -> None:
+        """Backs up the other node's token and adds it to this one, with the commands of docs/kms.md."""
+        for plugin, words in ((source, "-czf"), (self, "--skip-old-files")):
+            with plugin.stopped():
+                run("sh", "-c", documented(words).replace("/var/lib/rempart-kms-token", str(plugin.tokens)), cwd=self.folder)
 
     def copy_token(self, name: str) -> Path:
         return Path(shutil.copytree(self.tokens, self.folder / name))

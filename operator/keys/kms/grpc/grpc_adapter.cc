@@ -78,7 +78,8 @@ class AdminService final : public v2::RempartAdmin::Service {
   explicit AdminService(Plugin& plugin) : plugin_(plugin) {}
 
   grpc::Status Run(grpc::ServerContext*, const v2::AdminRequest* request, v2::AdminResponse* response) override {
-    const auto result = plugin_.Run({request->verb(), {request->arguments().begin(), request->arguments().end()}});
+    const auto result =
+        plugin_.Run({request->verb(), {request->arguments().begin(), request->arguments().end()}, request->force()});
     if (!result) return ToGrpc(result.error());
     response->set_json(result->dump());
     return grpc::Status::OK;
@@ -132,6 +133,7 @@ Result<Json> RunRemotely(int connection, const Command& command) {
   const auto stub = v2::RempartAdmin::NewStub(grpc::CreateInsecureChannelFromFd("localhost", connection));
   v2::AdminRequest request;
   request.set_verb(command.verb);
+  request.set_force(command.force);
   for (const std::string& argument : command.arguments) request.add_arguments(argument);
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kCommandTime);

@@ -8,19 +8,29 @@
 namespace rempart::keys::kms::plan_test {
 namespace {
 
+using testing::AllOf;
 using testing::HasSubstr;
+
+constexpr WallTime kNow(std::chrono::hours(490'000));
 
 std::string Id(int version, char digit = 'a') { return KeyId{version, std::string(16, digit)}.text(); }
 std::string Key(int version, char digit = 'a') { return kLabelPrefix + Id(version, digit); }
 
 // The labels that the command creates, or its error.
-std::string Planned(const Command& command, const Labels& token, const Labels& known) {
-  const auto plan = PlanCommand(command, token, known, std::string(16, 'f'));
+std::string Planned(const Command& command, const NodeFacts& facts) {
+  const auto plan = PlanCommand(command, facts, std::string(16, 'f'));
   if (!plan) return "refused: " + plan.error().message;
   std::string labels;
   for (const Label& label : plan->create) labels += (labels.empty() ? "" : " ") + label.text();
   return labels;
 }
+std::string Planned(const Command& command, const Labels& token, const Labels& known) {
+  return Planned(command, NodeFacts{.token = token, .state = {.known = known}});
+}
+
+// Node a, which has seen all of the token.
+NodeFacts Seen(const Labels& token) { return {.token = token, .state = {.known = token}, .node = "a", .now = kNow}; }
+KeyId IdOf(int version, char digit = 'a') { return {version, std::string(16, digit)}; }
 
 TEST(KmsVersions, StoredNamesKeepTheirForm) {
   for (const char* text :
@@ -73,14 +83,80 @@ TEST(KmsPlan, InitCreatesOnlyTheVeryFirstKey) {
 
 TEST(KmsPlan, RetiresAnyVersionButTheCurrentOne) {
   const Labels token{Key(1), Key(1) + "/retired/1", Key(2), Key(2, 'b'), Key(3)};
-  EXPECT_THAT(Planned({"retire", {"3"}}, token, token), HasSubstr("is the current version"));
+  EXPECT_THAT(Planned({"retire", {"3"}, true}, token, token), HasSubstr("is the current version"));
   EXPECT_THAT(Planned({"retire", {"4"}}, token, token), HasSubstr("there is no version 4"));
   EXPECT_THAT(Planned({"retire", {"2"}}, token, token), HasSubstr("give the key ID"));
   EXPECT_THAT(Planned({"retire"}, token, token), HasSubstr("give one version"));
-  EXPECT_EQ(Planned({"retire", {Id(2)}}, token, token), Key(2) + "/retired/1");
+  EXPECT_EQ(Planned({"retire", {Id(2)}, true}, token, token), Key(2) + "/retired/1");
   EXPECT_EQ(Planned({"retire", {"1"}}, token, token), "");
   EXPECT_EQ(Planned({"unretire", {"1"}}, token, token), Key(1) + "/unretired/2");
   EXPECT_THAT(Planned({"unretire", {"1"}}, {Key(1) + "/retired/1", Key(2)}, {}), HasSubstr("restore it first"));
+}
+
+TEST(KmsPlan, RetireWaitsUntilANewerVersionHasEncrypted) {
+  NodeFacts facts = Seen({Key(1), Key(2), Key(3)});
+  facts.state.uses[Id(1)].encrypt = facts.state.uses[Id(2)].decrypt = kNow;
+  EXPECT_THAT(Planned({"retire", {"1"}}, facts),
+              AllOf(HasSubstr("no newer version has encrypted"), HasSubstr("--force")));
+  EXPECT_EQ(Planned({"retire", {"1"}, true}, facts), Key(1) + "/retired/1");
+  facts.state.uses[Id(2)].encrypt = kNow;
+  EXPECT_EQ(Planned({"retire", {"1"}}, facts), Key(1) + "/retired/1");
+  EXPECT_THAT(Planned({"retire", {"2"}}, facts), HasSubstr("no newer version has encrypted"));
+  facts.token.insert(Key(2) + "/retired/1");
+  EXPECT_THAT(Planned({"retire", {"1"}}, facts), HasSubstr("no newer version has encrypted"))
+      << "nothing can be under 2";
+}
+
+TEST(KmsPlan, RetireWaitsForTheOtherApiServersOfASharedToken) {
+  NodeFacts facts = Seen({Key(1), Key(2)});
+  facts.state.uses[Id(2)] = {.encrypt = kNow, .first_seen = kNow};
+  facts.other_nodes = {"b"};
+  facts.now += kRotationSpreads - std::chrono::seconds(1);
+  EXPECT_THAT(Planned({"retire", {"1"}}, facts), HasSubstr("API servers of b may write with it"));
+  facts.now = kNow + kRotationSpreads;
+  EXPECT_EQ(Planned({"retire", {"1"}}, facts), Key(1) + "/retired/1");
+}
+
+TEST(KmsPlan, OnlyOneCopyOfATokenCreatesKeys) {
+  NodeFacts facts = Seen({Key(1), Key(2)});
+  facts.other_nodes = {"b"};
+  EXPECT_EQ(Planned({"rotate"}, facts), Key(3, 'f')) << "a network HSM";
+  facts.shared_token = false;
+  facts.state.uses[Id(1)].created_by = "a";
+  facts.state.uses[Id(2)].created_by = "b";  // its disk was cloned
+  EXPECT_THAT(Planned({"rotate"}, facts), HasSubstr("is a copy, also used on b"));
+  EXPECT_EQ(Planned({"rotate", {}, true}, facts), Key(3, 'f'));
+  facts.token.erase(Key(2));
+  EXPECT_THAT(Planned({"recover", {Id(2)}}, facts), HasSubstr("is a copy"));
+  facts.state.uses[Id(2)].created_by = "a";
+  EXPECT_EQ(Planned({"recover", {Id(2)}}, facts), Key(2) + "/retired/1 " + Key(3, 'f'));
+}
+
+TEST(KmsPlan, ATokenWithoutTheExpectedKeyIsRefused) {
+  for (const Labels& token : {Labels{}, Labels{Key(1, 'b')}}) {
+    NodeFacts facts = Seen(token);
+    facts.expected = IdOf(1);
+    for (const char* verb : {"init", "rotate", "recover"})
+      EXPECT_THAT(Planned({verb, {}, true}, facts), HasSubstr("lacks the cluster's key " + Id(1)));
+  }
+  EXPECT_TRUE(CheckToken({Key(1) + "/retired/1", Key(2)}, {}, IdOf(1))) << "the setting outlasts the key";
+}
+
+TEST(KmsPlan, KeysThatThisNodeNeverSawAreMissedToo) {
+  NodeFacts asked = Seen({Key(1), Key(2)}), skipping = Seen({Key(1), Key(3)});
+  asked.refused = {IdOf(2, 'b')};
+  for (NodeFacts facts : {asked, skipping}) {
+    facts.state.uses[Id(2)].encrypt = facts.state.uses[Id(3)].encrypt = kNow;
+    EXPECT_FALSE(CheckNeededKeys(facts));
+    for (const Command& command : {Command{"init"}, Command{"rotate"}, Command{"retire", {"1"}}})
+      EXPECT_THAT(Planned(command, facts), HasSubstr("the token lacks")) << command.verb;
+  }
+  EXPECT_THAT(Planned({"unretire", {"2"}}, skipping), HasSubstr("the token lacks version 2"));
+  EXPECT_THAT(Planned({"recover"}, asked), HasSubstr("recover " + Id(2, 'b')));
+  EXPECT_EQ(Planned({"recover", {Id(2, 'b')}}, asked), Key(2, 'b') + "/retired/1 " + Key(3, 'f'));
+  EXPECT_EQ(Planned({"recover", {Id(2, '0')}}, skipping), Key(2, '0') + "/retired/1");
+  EXPECT_TRUE(CheckNeededKeys(Seen({Key(1), Key(2, '0') + "/retired/1", Key(3)})));
+  EXPECT_LT(AllVersions(Seen({Key(999'999'999)})).size(), 100U);
 }
 
 TEST(KmsPlan, RecoverNeedsTheLostKeysNamed) {
@@ -98,7 +174,7 @@ TEST(KmsPlan, AnInterruptedRecoverNeverBringsAKeyIdBack) {
       Command command{"recover"};
       for (const Version& version : ReadVersions(token, known))
         if (!version.present && !version.retired) command.arguments.push_back(version.id.text());
-      const auto plan = PlanCommand(command, token, known, std::string(16, 'f'));
+      const auto plan = PlanCommand(command, {.token = token, .state = {.known = known}}, std::string(16, 'f'));
       ASSERT_TRUE(plan && !plan->create.empty());
       token.insert(plan->create.front().text());  // and then it crashes
     }
@@ -107,7 +183,8 @@ TEST(KmsPlan, AnInterruptedRecoverNeverBringsAKeyIdBack) {
 }
 
 TEST(KmsNodeState, IsReadBackOrRefused) {
-  const NodeState state{{Key(1), Key(2)}, {Key(2)}, {{Id(1), {.decrypt = WallTime(std::chrono::hours(490'000))}}}};
+  const NodeState state{
+      {Key(1), Key(2)}, {Key(2)}, {{Id(1), {.decrypt = kNow, .first_seen = kNow, .created_by = "a"}}}};
   EXPECT_EQ(DecodeNodeState(EncodeNodeState(state)).value_or(NodeState{}), state);
   for (const char* text : {"", "[]", "{}", R"({"known":[1],"unrecorded":[]})", R"({"known":["x"],"unrecorded":[]})"})
     EXPECT_FALSE(DecodeNodeState(text)) << text;

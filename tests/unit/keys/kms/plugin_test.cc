@@ -82,7 +82,8 @@ struct Node {
       return Status();
     };
     const auto open = [this]() -> Result<std::unique_ptr<Ledger>> { return std::make_unique<DiskLedger>(disk); };
-    plugin = std::make_unique<Plugin>(PluginDeps{token, connect, open, clock, metrics}, options);
+    const auto nodes = [this]() -> Result<std::vector<std::string>> { return other_nodes; };
+    plugin = std::make_unique<Plugin>(PluginDeps{token, connect, open, clock, metrics, nodes}, options);
     plugin->Maintain();
   }
   // The key ID, or the error.
@@ -95,6 +96,7 @@ struct Node {
     const auto result = plugin->Run({verb, arguments});
     return result ? "" : result.error().message;
   }
+  std::string Problem() const { return plugin->Run({"list"}).value()["problem"].get<std::string>(); }
   Encrypted Encrypt() const { return plugin->Encrypt(kSeed, "uid-e").value(); }
   // The plaintext, or the error.
   std::string Decrypt(const Encrypted& encrypted) const {
@@ -108,6 +110,7 @@ struct Node {
   Metrics metrics;
   Disk disk;
   int searches = 0;
+  std::vector<std::string> other_nodes;
   std::unique_ptr<Plugin> plugin;
 };
 
@@ -205,6 +208,8 @@ TEST_F(KmsPlugin, TwoRotationsAtTheSameTimeEndWithOneKeyId) {
   const Encrypted encrypted = a_.Encrypt();
   ASSERT_TRUE(token_->Make("rempart-kms/rempart-v2-ffffffffffffffff", pkcs11::KeyType::kAes256));
   clock_.Advance(kRefreshEvery);
+  a_.plugin->Maintain();
+  b.plugin->Maintain();
   EXPECT_EQ(a_.Says(), "rempart-v2-ffffffffffffffff");
   EXPECT_EQ(b.Says(), a_.Says());
   EXPECT_EQ(b.Decrypt(encrypted), kSeed);
@@ -214,6 +219,7 @@ TEST_F(KmsPlugin, RetirementReachesAllNodesAndTheirLedgers) {
   Node b = Another("b");
   const Encrypted old = a_.Encrypt();
   ASSERT_EQ(a_.Run("rotate"), "");
+  (void)a_.Encrypt();
   ASSERT_EQ(a_.Run("retire", {"1"}), "");
   clock_.Advance(kRefreshEvery);
   b.plugin->Maintain();
@@ -254,6 +260,70 @@ TEST_F(KmsPlugin, ADamagedStateFileStopsInitButNotTheCluster) {
   ASSERT_TRUE(WriteFile(file, "{"));
   a_.Restart();
   EXPECT_THAT(a_.Run("init"), HasSubstr("may have used another key"));
+  std::filesystem::remove(file);
+  EXPECT_EQ(a_.Run("init"), "") << "the error's advice needs no restart";
+}
+
+TEST_F(KmsPlugin, TheDocumentedRotationNeedsNoForceAlsoOverARestart) {
+  a_.other_nodes = {"b", "cp"};
+  ASSERT_EQ(a_.Run("rotate"), "");
+  EXPECT_THAT(a_.Run("retire", {"1"}), HasSubstr("no newer version has encrypted"));
+  (void)a_.Encrypt();
+  a_.Restart();
+  EXPECT_THAT(a_.Run("retire", {"1"}), HasSubstr("API servers of b may write with it until 2026-01-01T00:04:00Z"));
+  clock_.Advance(kRotationSpreads);
+  a_.Restart();
+  EXPECT_EQ(a_.Run("retire", {"1"}), "");
+}
+
+TEST_F(KmsPlugin, CommandsReportARefusedKeyUntilItDecryptsOrIsNoLongerAskedFor) {
+  const Encrypted old = a_.Encrypt();
+  ASSERT_EQ(a_.Run("rotate"), "");
+  ASSERT_TRUE(a_.plugin->Run({"retire", {"1"}, true}));
+  EXPECT_THAT(a_.disk.Of("command").back().reason, HasSubstr("with --force"));
+  EXPECT_THAT(a_.Decrypt(old), HasSubstr("is retired"));
+  EXPECT_THAT(a_.Problem(), HasSubstr("unretire " + old.key_id));
+  ASSERT_EQ(a_.Run("unretire", {"1"}), "");
+  (void)a_.Encrypt();
+  ASSERT_EQ(a_.Run("retire", {"1"}), "");
+  EXPECT_EQ(a_.Problem(), "");
+
+  ASSERT_TRUE(token_->Destroy(kLabelPrefix + old.key_id));
+  EXPECT_EQ(a_.Problem(), "");
+  EXPECT_THAT(a_.Decrypt(old), HasSubstr("the token lacks the retired key")) << "unretire alone would not help";
+  EXPECT_THAT(a_.Problem(), HasSubstr("the token lacks the retired key"));
+  clock_.Advance(kRefusedKeyCounts);
+  EXPECT_EQ(a_.Problem(), "");
+}
+
+TEST_F(KmsPlugin, ALostKeyCausesFewLoginsAndDelaysNoOtherKey) {
+  const auto logins = [&] { return std::ranges::count(hsm_.calls(), "C_Login"); };
+  const auto before = logins();
+  for (int step = 0; step < 60; ++step) {
+    clock_.Advance(seconds(10));
+    ASSERT_THAT(a_.Decrypt({"x", "rempart-v7-0123456789abcdef"}), HasSubstr("has no key"));
+  }
+  const auto after = logins();
+  EXPECT_THAT(after - before, testing::AllOf(testing::Ge(2), testing::Le(7)));
+  clock_.Advance(seconds(10));
+  EXPECT_THAT(a_.Decrypt({"x", "rempart-v8-0123456789abcdef"}), HasSubstr("has no key"));
+  EXPECT_EQ(logins(), after + 1);
+}
+
+TEST_F(KmsPlugin, StatusOutlastsASlowLoginButNotOneThatNeverEnds) {
+  const std::string key_id = a_.Says();
+  clock_.Advance(seconds(10));  // init has just logged in
+  hsm_.Fail("hang C_Login");
+  EXPECT_THAT(a_.Decrypt({"x", "rempart-v7-0123456789abcdef"}), HasSubstr("logging in")) << "the key may be there";
+  clock_.Advance(kProbeValidFor);
+  EXPECT_EQ(a_.Says(), key_id);
+  a_.plugin->Maintain();
+  EXPECT_TRUE(a_.plugin->Ready());
+  clock_.Advance(kLoginGrace);
+  EXPECT_THAT(a_.Says(), HasSubstr("has not answered"));
+  a_.plugin->Maintain();
+  EXPECT_THAT(a_.Says(), HasSubstr("the HSM is unavailable"));
+  hsm_.Fail("");
 }
 
 TEST_F(KmsPlugin, RepeatedRefusalsAreCountedAndSpareTheHsm) {
@@ -272,6 +342,7 @@ TEST_F(KmsPlugin, RepeatedRefusalsAreCountedAndSpareTheHsm) {
 TEST_F(KmsPlugin, AFullDiskDelaysRecordsAndStopsOnlyChanges) {
   const Encrypted old = a_.Encrypt();
   ASSERT_EQ(a_.Run("rotate"), "");
+  (void)a_.Encrypt();
   ASSERT_EQ(a_.Run("retire", {"1"}), "");
   const std::string current = a_.Says();
   a_.disk.Set(Disk::Mode::kFull);

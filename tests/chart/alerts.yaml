@@ -42,6 +42,10 @@ healthy:
   kms-1 rempart_kms_healthy: 1x90
   kms-0 rempart_kms_current_version: 2x90
   kms-1 rempart_kms_current_version: 2x90
+  kms-0 rempart_kms_key_info{key_id="v2-a"}: 1x90
+  kms-1 rempart_kms_key_info{key_id="v2-a"}: 1x90
+  kms-0 rempart_kms_requests_total{result="UnknownKey"}: 0+0x90
+  kms-0 rempart_kms_requests_total{result="Retired"}: 0+0x90
   kms-0 rempart_kms_ledger_writable: 1x90
   kms-0 rempart_ledger_records: 6x90
   kms-0 rempart_ledger_signed_records: 5x90
@@ -76,6 +80,7 @@ quiet:
   kms-0 up: 1x9 0 1x70
   kms-0 rempart_kms_healthy: 1x9 stale 0 1x70
   kms-0 rempart_kms_current_version: 2x9 stale 0 2x70
+  kms-0 rempart_kms_key_info{key_id="v2-a"}: 1x9 stale _ 1x70
   receiver-0 up: 1x9 stale _ 1x70
   evaluator-0 up: 1x9 stale _ 1x70
 
@@ -280,6 +285,26 @@ alerts:
   RempartKMSKeyVersionsDiffer:
     fires: [{kms-1 rempart_kms_current_version: 3x90}]
     quiet: [{kms-0 rempart_kms_current_version: 2x5 3x70, kms-1 rempart_kms_current_version: 2x6 3x70}]
+  RempartKMSKeysDiffer:
+    fires:
+    - kms-1 rempart_kms_key_info{key_id="v2-a"}: null
+      kms-1 rempart_kms_key_info{key_id="v2-b"}: 1x90
+    - kms-0 rempart_kms_key_info{key_id="v1-a"}: 1x90
+    quiet:
+    - kms-0 rempart_kms_key_info{key_id="v3-a"}: _x5 1x70
+      kms-1 rempart_kms_key_info{key_id="v3-a"}: _x6 1x70
+  RempartKMSUnknownKeyRequested:
+    fires:
+    - kms-0 rempart_kms_requests_total{result="UnknownKey"}: 0+60x90
+    - kms-0 rempart_kms_requests_total{result="UnknownKey"}: 0+0x20 1x70
+    quiet:
+    - kms-0 rempart_kms_requests_total{result="UnknownKey"}: 7x9 stale 0+0x70
+  RempartKMSRetiredKeyRequested:
+    fires:
+    - kms-0 rempart_kms_requests_total{result="Retired"}: 0+60x90
+    - kms-0 rempart_kms_requests_total{result="Retired"}: 0+0x20 1x70
+    quiet:
+    - kms-0 rempart_kms_requests_total{result="Retired"}: 7x9 stale 0+0x70
   RempartKMSLedgerFailing:
     fires: [{kms-0 rempart_kms_ledger_writable: 0+0x90}, {kms-0 rempart_ledger_records: 7x90}]
     quiet: [{kms-0 rempart_kms_ledger_writable: 0 0 1x70}]

@@ -239,6 +239,24 @@ keys:
   severity: warning
   summary: The KMS plugins encrypt with different key versions.
   description: An API server may be unable to read Secrets that another one wrote.
+- alert: RempartKMSKeysDiffer
+  expr: count(count by (key_id) (rempart_kms_key_info{<kms>}) < scalar(count(count by (instance) (rempart_kms_key_info{<kms>}))))
+  for: 5m
+  severity: critical
+  summary: The KMS plugins have different keys.
+  description: "{{ $value }} keys are on some control plane nodes only. The other API servers cannot read Secrets that were written with them."
+- alert: RempartKMSUnknownKeyRequested
+  expr: sum by (instance) (increase(rempart_kms_requests_total{<kms>, result="UnknownKey"}[10m])) > 0
+  for: 1m
+  severity: critical
+  summary: An API server asks for a KMS key that its plugin lacks.
+  description: The API server of {{ $labels.instance }} cannot read some Secrets. Do not restart the other API servers.
+- alert: RempartKMSRetiredKeyRequested
+  expr: sum by (instance) (increase(rempart_kms_requests_total{<kms>, result="Retired"}[10m])) > 0
+  for: 1m
+  severity: critical
+  summary: An API server asks for a retired KMS key.
+  description: The API server of {{ $labels.instance }} cannot read some Secrets until the version is unretired.
 
 ledger:
 - alert: RempartLedgerWritesFailing

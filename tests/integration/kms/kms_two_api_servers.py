@@ -5,6 +5,7 @@ import pytest
 from kms_control_plane import ControlPlane, SecondApiServer
 
 from lib.api import ApiError
+from lib.checks import firing_alerts
 from lib.cluster import ClusterClient
 from lib.kms_plugin import KmsPlugin
 from lib.wait import wait_until
@@ -37,6 +38,8 @@ def two_api_servers_with_different_keys_are_detected_and_repaired(a: KmsPlugin, 
 
 
 def force_different_keys(a: KmsPlugin, b: KmsPlugin, plane: ControlPlane, second: SecondApiServer) -> list[str]:
+    quiet = b.get("/metrics")[1]
+    assert "RempartKMSKeysDiffer" not in firing_alerts(quiet, quiet, "kms", minutes=6, others=[a.get("/metrics")[1]])
     of_a = a.rotate()
     assert "is a copy" in b.failure("rotate")
     b.command("rotate", "--force")
@@ -52,6 +55,8 @@ def force_different_keys(a: KmsPlugin, b: KmsPlugin, plane: ControlPlane, second
             server.api.get("Secret", name, "default")
         assert lacked in plugin.problem()["problem"]
         assert "too early" in plugin.failure("retire", 1)
+    firing = firing_alerts(quiet, b.get("/metrics")[1], "kms", minutes=6, others=[a.get("/metrics")[1]])
+    assert {"RempartKMSKeysDiffer", "RempartKMSUnknownKeyRequested"} <= firing
     return [of_a, of_b]
 
 
@@ -64,6 +69,8 @@ def merge_and_retire(a: KmsPlugin, b: KmsPlugin, plane: ControlPlane, second: Se
         wait_until_it_encrypts(server, plugin)
         wait_until("the API server to list Secrets", partial(server.api.items, "Secret", "default"), retry=(ApiError,), interval=1)
         plane.assert_all_readable(server)
+    merged = b.get("/metrics")[1]
+    assert "RempartKMSKeysDiffer" not in firing_alerts(merged, merged, "kms", minutes=6, others=[a.get("/metrics")[1]])
 
     plane.migrate()
     assert plane.key_ids() == {max(keys): 4}

@@ -10,6 +10,7 @@ from kms_two_api_servers import two_api_servers_with_different_keys_are_detected
 
 from lib import ledger
 from lib.api import ApiError
+from lib.checks import firing_alerts
 from lib.kms_plugin import SHIPPED, KmsPlugin
 from lib.wait import wait_until
 
@@ -67,11 +68,13 @@ def rotate_twice_without_migration(plugin: KmsPlugin, plane: ControlPlane) -> st
 def retire_too_early(plugin: KmsPlugin, plane: ControlPlane) -> None:
     assert "is the current version" in plugin.failure("retire", 3)
     plugin.command("retire", 1)  # version 3 has encrypted, and the plugin cannot see that no Secret was rewritten
+    quiet = plugin.get("/metrics")[1]
     plane.assert_all_readable()  # from the API server's cache: this is why docs/kms.md counts key IDs in etcd
     plane.restart_api_server()
     with pytest.raises(ApiError, match=f"unretire {plane.first_key}"):
         plane.api.get("Secret", "first", "default")
     assert f"unretire {plane.first_key}" in plugin.problem()["problem"]
+    assert "RempartKMSRetiredKeyRequested" in firing_alerts(quiet, plugin.get("/metrics")[1], "kms", minutes=6)
     plugin.command("unretire", 1)
     plane.wait_until_ready()
     plane.assert_all_readable()

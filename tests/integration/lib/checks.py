@@ -2,6 +2,7 @@
 import functools
 import json
 import re
+from collections.abc import Sequence
 
 from lib.api import Objects
 from lib.chart import render
@@ -48,17 +49,18 @@ def _samples(metrics: str | None) -> dict[str, str]:
     return {name: value for name, _, value in lines if name} | {"up": "1", "process_start_time_seconds": "-86400"}
 
 
-def firing_alerts(before: str, after: str | None, component: str = "operator", minutes: int = 20) -> set[str]:
+def firing_alerts(before: str, after: str | None, component: str = "operator", minutes: int = 20, others: Sequence[str] = ()) -> set[str]:
     """Feeds two scrapes to the chart's rules, and returns the alerts that fire so many minutes after the second. None: the scrape fails.
 
-    An alert on one check is returned as NAME/CHECK.
+    `others` are scrapes of further instances, which do not change. An alert on one check is returned as NAME/CHECK.
     """
-    labels = "".join(f'{name}="{value}",' for name, value in (target_labels(_chart(component))[component] | {"instance": "one"}).items())
-    first, second, series = _samples(before), _samples(after), []
-    for key in first | second:
-        name, _, own = key.removesuffix("}").partition("{")
-        later = f"{second[key]}+0x{minutes}" if key in second else "stale"
-        series.append({"series": f"{name}{{{labels}{own}}}", "values": f"{first.get(key, '_')} {later}"})
+    series = []
+    for instance, (first, second) in enumerate([(_samples(before), _samples(after)), *((_samples(one), _samples(one)) for one in others)]):
+        labels = "".join(f'{name}="{value}",' for name, value in (target_labels(_chart(component))[component] | {"instance": str(instance)}).items())
+        for key in first | second:
+            name, _, own = key.removesuffix("}").partition("{")
+            later = f"{second[key]}+0x{minutes}" if key in second else "stale"
+            series.append({"series": f"{name}{{{labels}{own}}}", "values": f"{first.get(key, '_')} {later}"})
     folder = temp_dir("alerts")
     query = {"expr": 'count by (alertname, check) (ALERTS{alertstate="firing"})', "eval_time": f"{minutes + 1}m", "exp_samples": []}
     case = {"interval": "1m", "input_series": series, "promql_expr_test": [query]}

@@ -6,7 +6,9 @@
 #include <optional>
 #include <ranges>
 #include <utility>
+#include <vector>
 
+#include "src/base/hex.h"
 #include "src/base/parse_number.h"
 #include "src/base/printable.h"
 #include "src/crypto/digest.h"
@@ -16,6 +18,8 @@ namespace rempart::s3 {
 namespace {
 
 constexpr std::size_t kMaxUrl = 512, kMaxKey = 512, kMaxRegion = 64;
+constexpr const char* kSha256Metadata = "x-amz-meta-sha256";
+constexpr const char* kEncryptionHeader = "x-amz-server-side-encryption";
 
 bool IsWord(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) {
@@ -71,6 +75,21 @@ Error ErrorOf(const Response& response) {
   return error;
 }
 
+// An ETag is the MD5 of the bytes, unless the server encrypts them with a KMS key or got them in parts. Then only the
+// SHA-256 that Create stored with them is left. The server checked that one against the upload's signature.
+bool HasDigests(const Response& head, std::uint64_t size, const Digests& digests) {
+  if (ParseNumber<std::uint64_t>(head.headers.at("content-length")) != size) return false;
+  const std::string& sha256 = head.headers.at(kSha256Metadata);
+  if (!sha256.empty() && sha256 != digests.sha256_hex) return false;
+  std::string etag = head.headers.at("etag");
+  std::erase(etag, '"');
+  if (digests.md5_hex.empty()) return !sha256.empty();
+  if (etag == digests.md5_hex) return true;
+  const bool is_md5 =
+      etag.size() == digests.md5_hex.size() && IsLowerHex(etag) && head.headers.at(kEncryptionHeader).empty();
+  return !is_md5 && !sha256.empty();
+}
+
 class CurlBucket final : public Bucket {
  public:
   explicit CurlBucket(BucketOptions options) : options_(std::move(options)) {}
@@ -78,15 +97,10 @@ class CurlBucket final : public Bucket {
   Status Create(const std::string& key, const Content& content, std::stop_token stop) override {
     const auto digests = DigestsOf(content);
     if (!digests) return Fail(digests.error());
-    Request request = RequestFor(key, content, digests->sha256_hex);
-    request.upload = &content;
-    // Buckets with Object Lock require it.
-    if (!digests->md5_base64.empty()) request.headers.push_back("Content-MD5: " + digests->md5_base64);
-    request.headers.emplace_back("If-None-Match: *");
-    Status sent = Send(key, request, stop);
-    if (sent || sent.error().http_status != 501) return sent;
-    request.headers.pop_back();  // the server has no conditional writes
-    return Send(key, request, stop);
+    // Buckets with Object Lock require one of the two. More servers know the first.
+    if (!digests->md5_base64.empty()) return Put(key, content, *digests, {"Content-MD5: " + digests->md5_base64}, stop);
+    return Put(key, content, *digests,
+               {"x-amz-sdk-checksum-algorithm: SHA256", "x-amz-checksum-sha256: " + digests->sha256_base64}, stop);
   }
 
   Result<bool> Compare(const std::string& key, const Content& content, std::stop_token stop) override {
@@ -108,9 +122,30 @@ class CurlBucket final : public Bucket {
       }
       return same;
     };
-    if (Status sent = Send(key, request, stop); !sent) return Fail(std::move(sent).error());
+    if (auto sent = Send(key, request, stop); !sent) return Fail(std::move(sent).error());
     if (unreadable) return Fail(*std::move(unreadable));
     return same && at == content.size;
+  }
+
+  Result<bool> CompareDigests(const std::string& key, const Content& content, std::stop_token stop) override {
+    const auto digests = DigestsOf(content);
+    if (!digests) return Fail(digests.error());
+    Request request = RequestFor(key, content, crypto::Sha256Hex(""));
+    request.head = {"content-length", "etag", kSha256Metadata, kEncryptionHeader};
+    const auto response = Send(key, request, stop);
+    if (!response) return Fail(response.error());
+    return HasDigests(*response, content.size, *digests);
+  }
+
+  Result<bool> TryWrite(const std::string& key, const Content& content, std::stop_token stop) override {
+    const auto digests = DigestsOf(content);
+    if (!digests) return Fail(digests.error());
+    // Not every server honours If-None-Match, so the digest is wrong too.
+    const Status sent = Put(key, content, *digests, {"Content-MD5: AAAAAAAAAAAAAAAAAAAAAA=="}, stop);
+    if (sent) return true;
+    const Error& error = sent.error();
+    if (error.http_status == 412 || error.reason == "BadDigest" || error.reason == "InvalidDigest") return false;
+    return Fail(error);
   }
 
  private:
@@ -120,13 +155,29 @@ class CurlBucket final : public Bucket {
         .url = options_.url + "/" + key, .headers = {"x-amz-content-sha256: " + payload_sha256}, .size = content.size};
   }
 
-  Status Send(const std::string& key, const Request& request, const std::stop_token& stop) const {
+  Status Put(const std::string& key, const Content& content, const Digests& digests,
+             const std::vector<std::string>& checksum_headers, const std::stop_token& stop) const {
+    Request request = RequestFor(key, content, digests.sha256_hex);
+    request.upload = &content;
+    request.headers.insert(request.headers.end(), checksum_headers.begin(), checksum_headers.end());
+    request.headers.push_back(fmt::format("{}: {}", kSha256Metadata, digests.sha256_hex));
+    request.headers.emplace_back("If-None-Match: *");
+    auto sent = Send(key, request, stop);
+    if (!sent && sent.error().http_status == 501) {
+      request.headers.pop_back();  // the server has no conditional writes
+      sent = Send(key, request, stop);
+    }
+    return sent ? Status() : Fail(std::move(sent).error());
+  }
+
+  Result<Response> Send(const std::string& key, const Request& request, const std::stop_token& stop) const {
     if (key.size() > kMaxKey || !IsPlainPath(key))
       return Fail(Error::Invalid(fmt::format("the object key {} is not a plain path", Printable(key, 128))));
-    const auto response = Transfer(options_, request, stop);
-    if (response && response->status == 200) return {};
+    auto response = Transfer(options_, request, stop);
+    if (response && response->status == 200) return response;
     Error error = response ? ErrorOf(*response) : response.error();
-    return Fail(std::move(error).While((request.upload != nullptr ? "PUT " : "GET ") + request.url));
+    const char* const read = request.head.empty() ? "GET " : "HEAD ";
+    return Fail(std::move(error).While((request.upload != nullptr ? "PUT " : read) + request.url));
   }
 
   const BucketOptions options_;

@@ -22,8 +22,8 @@ struct Content {
 };
 
 struct Digests {
-  std::string sha256_hex;
-  std::string md5_base64;  // empty where OpenSSL offers no MD5 (FIPS)
+  std::string sha256_hex, sha256_base64;
+  std::string md5_hex, md5_base64;  // empty where OpenSSL offers no MD5 (FIPS)
 };
 // Errors: those of `read`; kTransient if the content ends before its size.
 Result<Digests> DigestsOf(const Content& content);
@@ -37,7 +37,13 @@ struct BucketOptions {
   std::chrono::seconds stall_time{30};  // to connect, and of a transfer below 1 KiB/s
 };
 
-// Thread-safe. A key is relative to the URL and has only letters, digits and "-._/". Errors of both calls: kTransient
+// Error::reason is S3's error code, or one of these two.
+inline constexpr char kNoCredentials[] = "NoCredentials";  // their files are missing or invalid
+inline constexpr char kNoAnswer[] = "NoAnswer";            // DNS, network or TLS
+// S3's code for a download from cold storage, such as Glacier.
+inline constexpr char kColdObject[] = "InvalidObjectState";
+
+// Thread-safe. A key is relative to the URL and has only letters, digits and "-._/". Errors of all calls: kTransient
 // (network, TLS, 408, 429, 5xx), kDenied (credentials), kInvalid, kCancelled (within about a second of the stop).
 class Bucket {
  public:
@@ -47,6 +53,12 @@ class Bucket {
   virtual Status Create(const std::string& key, const Content& content, std::stop_token stop) = 0;
   // Downloads the object: whether it has exactly these bytes. kNotFound if there is none.
   virtual Result<bool> Compare(const std::string& key, const Content& content, std::stop_token stop) = 0;
+  // Like Compare, but from the object's size and digests, which cold storage still serves. False also if they prove
+  // nothing.
+  virtual Result<bool> CompareDigests(const std::string& key, const Content& content, std::stop_token stop) = 0;
+  // Checks the permission to write, with an upload that a server must reject after it has authorized it. Returns true
+  // if the server stored it nevertheless. So the key must be unused, or have this content.
+  virtual Result<bool> TryWrite(const std::string& key, const Content& content, std::stop_token stop) = 0;
 };
 
 // These return kInvalid, and say what is expected.

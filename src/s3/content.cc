@@ -42,9 +42,10 @@ Result<Digests> DigestsOf(const Content& content) {
     md5.Add(piece.data(), *read);
     at += *read;
   }
-  Digests digests{ToHex(sha256.Finish()), crypto::EncodeBase64(md5.Finish())};
-  if (digests.sha256_hex.empty()) return Fail(Error::Internal("OpenSSL cannot compute SHA-256"));
-  return digests;
+  const std::string sha256_bytes = sha256.Finish(), md5_bytes = md5.Finish();
+  if (sha256_bytes.empty()) return Fail(Error::Internal("OpenSSL cannot compute SHA-256"));
+  return Digests{ToHex(sha256_bytes), crypto::EncodeBase64(sha256_bytes), ToHex(md5_bytes),
+                 crypto::EncodeBase64(md5_bytes)};
 }
 
 }  // namespace rempart::s3

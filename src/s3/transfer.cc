@@ -64,15 +64,25 @@ int OnProgress(void* user, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<Exchange*>(user)->stop.stop_requested() ? 1 : 0;
 }
 
+std::string ResponseHeader(CURL* curl, const std::string& name) {
+  curl_header* header = nullptr;
+  return curl_easy_header(curl, name.c_str(), 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : "";
+}
+
+// Never kNotFound, which would be taken for a missing object.
+std::unexpected<Error> BadCredential(std::string message) {
+  return Fail({.kind = ErrorKind::kDenied, .message = std::move(message), .reason = kNoCredentials});
+}
+
 // With a terminating zero for libcurl. Files that `echo` wrote end in a newline.
 Result<crypto::Secret> ReadCredential(const std::string& path) {
   auto text = ReadFile(path, kMaxCredential);
-  if (!text) return Fail(Error::Denied(text.error().message));  // kNotFound would be taken for a missing object
+  if (!text) return BadCredential(text.error().message);
   text->erase(text->find_last_not_of(" \t\r\n") + 1);
   const bool valid = !text->empty() && std::ranges::all_of(*text, [](char c) { return c >= ' ' && c <= '~'; });
   crypto::Secret secret(std::string_view(text->c_str(), text->size() + 1));
   crypto::WipeBytes(*text);
-  if (!valid) return Fail(Error::Denied(path + " must contain one line of printable ASCII"));
+  if (!valid) return BadCredential(path + " must contain one line of printable ASCII");
   return secret;
 }
 
@@ -133,6 +143,7 @@ Result<Response> Transfer(const BucketOptions& options, const Request& request, 
   set(CURLOPT_XFERINFODATA, &exchange);
   set(CURLOPT_WRITEFUNCTION, OnBody);
   set(CURLOPT_WRITEDATA, &exchange);
+  if (!request.head.empty()) set(CURLOPT_NOBODY, 1L);
   if (request.upload != nullptr) {
     set(CURLOPT_UPLOAD, 1L);
     set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(request.upload->size));
@@ -143,9 +154,13 @@ Result<Response> Transfer(const BucketOptions& options, const Request& request, 
 
   if (exchange.upload_error) return Fail(*std::move(exchange.upload_error));
   if (code == CURLE_ABORTED_BY_CALLBACK) return Fail(Error::Cancelled("stopping"));
-  if (code != CURLE_OK && !exchange.enough)
-    return Fail(Error::Transient(Printable(why[0] != '\0' ? why.data() : curl_easy_strerror(code), why.size())));
+  if (code != CURLE_OK && !exchange.enough) {
+    return Fail({.kind = ErrorKind::kTransient,
+                 .message = Printable(why[0] != '\0' ? why.data() : curl_easy_strerror(code), why.size()),
+                 .reason = kNoAnswer});
+  }
   exchange.response.status = StatusOf(curl.get());
+  for (const std::string& name : request.head) exchange.response.headers[name] = ResponseHeader(curl.get(), name);
   return std::move(exchange.response);
 }
 

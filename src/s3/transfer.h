@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@ struct Request {
   std::string url;
   std::vector<std::string> headers;  // "name: value"; libcurl signs them all
   const Content* upload = nullptr;   // PUT with it, GET without
+  std::vector<std::string> head;     // HEAD instead of GET: the names of the response headers to return
   std::uint64_t size = 0;            // of the object, for the time limit
   // Takes the body of a 200 answer. If it returns false, the transfer ends there, without an error.
   std::function<bool(std::string_view)> download;
@@ -24,7 +26,8 @@ struct Request {
 
 struct Response {
   int status = 0;
-  std::string text;  // the first 4 KiB of a body that `download` did not take
+  std::string text;                            // the first 4 KiB of a body that `download` did not take
+  std::map<std::string, std::string> headers;  // each name of Request::head; "" if the header is absent
 };
 
 // Errors: those of the credentials' files and of `upload`; kTransient without a whole answer; kCancelled.

@@ -81,9 +81,11 @@ TEST_F(S3Bucket, CreatesWithSignedDigestsAndACondition) {
   EXPECT_EQ(request.Header("x-amz-content-sha256"), crypto::Sha256Hex("abc"));
   EXPECT_EQ(request.Header("Content-MD5"), "kAFQmDzST7DWlj99KOF/cg==");
   EXPECT_EQ(request.Header("If-None-Match"), "*");
-  EXPECT_THAT(request.Header("Authorization"),
-              HasSubstr("/fr-par/s3/aws4_request, "
-                        "SignedHeaders=content-md5;host;if-none-match;x-amz-content-sha256;x-amz-date,"));
+  EXPECT_THAT(
+      request.Header("Authorization"),
+      HasSubstr("/fr-par/s3/aws4_request, "
+                "SignedHeaders=content-md5;host;if-none-match;x-amz-content-sha256;x-amz-date;x-amz-meta-sha256,"));
+  EXPECT_EQ(request.Header("x-amz-meta-sha256"), crypto::Sha256Hex("abc"));
   EXPECT_THAT(request.header, Not(HasSubstr("secret")));
 }
 
@@ -100,6 +102,43 @@ TEST_F(S3Bucket, ComparesEveryByteAndTheLength) {
     Then("200 OK", theirs);
     EXPECT_EQ(bucket_->Compare("a", Text("abcde"), {}), theirs == "abcde") << theirs;
   }
+}
+
+TEST_F(S3Bucket, TrustsOnlyDigestsThatProveTheBytes) {
+  const std::string size = "Content-Length: 3\r\n", kms = "x-amz-server-side-encryption: aws:kms\r\n";
+  const std::string md5 = "ETag: \"900150983cd24fb0d6963f7d28e17f72\"\r\n";
+  const std::string other_md5 = "etag: \"" + std::string(32, 'a') + "\"\r\n";
+  const std::string sha256 = "X-Amz-Meta-Sha256: " + crypto::Sha256Hex("abc") + "\r\n";
+  const std::string other_sha256 = "x-amz-meta-sha256: " + crypto::Sha256Hex("abd") + "\r\n";
+  const std::vector<std::pair<std::string, bool>> rows{{size + md5, true},
+                                                       {size + other_md5 + kms + sha256, true},
+                                                       {size + "ETag: \"0123-2\"\r\n" + sha256, true},
+                                                       {size, false},
+                                                       {size + other_md5 + kms, false},
+                                                       {size + other_md5 + sha256, false},
+                                                       {size + md5 + other_sha256, false},
+                                                       {"Content-Length: 4\r\n" + md5 + sha256, false}};
+  for (const auto& row : rows) {
+    Then([&row](Connection& connection) { connection.Write("HTTP/1.1 200 OK\r\n" + row.first + "\r\n"); });
+    EXPECT_EQ(bucket_->CompareDigests("a", Text("abc"), {}), row.second) << row.first;
+  }
+  EXPECT_EQ(Seen().at(0).line, "HEAD /audit/keys/a HTTP/1.1");
+}
+
+TEST_F(S3Bucket, ATrialUploadPassesOnlyIfItWasAuthorized) {
+  const auto answered = [this](const std::string& status, const std::string& code) {
+    Then(status, "<Error><Code>" + code + "</Code></Error>");
+    return bucket_->TryWrite("a", Text("abc"), {});
+  };
+  EXPECT_EQ(answered("412 Failed", "PreconditionFailed"), false);
+  EXPECT_EQ(answered("400 Bad", "BadDigest"), false);
+  EXPECT_EQ(answered("200 OK", ""), true);
+  EXPECT_FALSE(answered("403 Forbidden", "AccessDenied").has_value());
+  EXPECT_FALSE(answered("400 Bad", "AuthorizationHeaderMalformed").has_value());
+  Then("501 Not Implemented");
+  EXPECT_EQ(answered("400 Bad", "BadDigest"), false);
+  EXPECT_EQ(Seen().at(0).Header("If-None-Match"), "*");
+  for (const SeenRequest& request : Seen()) EXPECT_EQ(request.Header("Content-MD5"), "AAAAAAAAAAAAAAAAAAAAAA==");
 }
 
 TEST_F(S3Bucket, ABrokenDownloadIsNoVerdict) {

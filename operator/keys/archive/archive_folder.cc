@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <array>
@@ -62,7 +63,7 @@ Status CheckCopy(const ArchiveFile& compressed, const ArchiveFile& plain, const 
     const auto expected = ReadAt(plain, at, original.data(), *read == 0 ? 1 : *read);
     if (!expected) return Fail(expected.error());
     if (std::string_view(copy.data(), *read) != std::string_view(original.data(), *expected)) {
-      return Fail(Error::Invalid(fmt::format("{} differs from {}: verify both, and move the wrong one away",
+      return Fail(Error::Invalid(fmt::format("{} differs from {}: restore a copy with rempart-keys restore-segment",
                                              compressed.path(), plain.path())));
     }
     if (*read == 0) return {};
@@ -158,8 +159,7 @@ Status ArchiveFolder::Compress(const std::string& name, const std::stop_token& s
 
 Status ArchiveFolder::WriteCompressed(const ArchiveFile& plain, const std::string& name,
                                       const std::stop_token& stop) const {
-  RemoveTemporary();
-  const auto file = ArchiveFile::Open(folder_.fd(), kTemporary, path() + "/" + kTemporary, O_RDWR | O_CREAT | O_EXCL);
+  const auto file = CreateFile(kTemporary);
   if (!file) return Fail(file.error());
   if (Status copied = CopyInto(*file, zstd::Compressing(plain.Reader(stop), kSegmentTuning)); !copied) return copied;
   // The time of the last record decides when the file is pruned, and which files a search by time reads.
@@ -171,7 +171,34 @@ Status ArchiveFolder::WriteCompressed(const ArchiveFile& plain, const std::strin
   return {};
 }
 
-void ArchiveFolder::RemoveTemporary() const { (void)::unlinkat(folder_.fd(), kTemporary, 0); }
+void ArchiveFolder::RemoveTemporary() const { Discard(kTemporary); }
+
+void ArchiveFolder::Discard(const std::string& name) const { (void)::unlinkat(folder_.fd(), name.c_str(), 0); }
+
+Result<ArchiveFile> ArchiveFolder::CreateFile(const std::string& name) const {
+  Discard(name);
+  return ArchiveFile::Open(folder_.fd(), name, path() + "/" + name, O_RDWR | O_CREAT | O_EXCL);
+}
+
+Status ArchiveFolder::Rename(const std::string& from, const std::string& to) const {
+  if (::renameat(folder_.fd(), from.c_str(), folder_.fd(), to.c_str()) != 0)
+    return SystemFailure("rename", path() + "/" + from);
+  return Sync();
+}
+
+Result<std::string> ArchiveFolder::SetAside(const std::string& name) const {
+  std::string aside = name + ".replaced-1";
+  for (int i = 2; ::faccessat(folder_.fd(), aside.c_str(), F_OK, 0) == 0; ++i)
+    aside = fmt::format("{}.replaced-{}", name, i);
+  if (Status renamed = Rename(name, aside); !renamed) return Fail(std::move(renamed).error());
+  return aside;
+}
+
+Status ArchiveFolder::Lock() const {
+  if (::flock(folder_.fd(), LOCK_EX | LOCK_NB) == 0) return {};
+  if (errno != EWOULDBLOCK) return SystemFailure("lock", path());
+  return Fail(Error::Conflict("another process is restoring a segment in " + path()));
+}
 
 Status ArchiveFolder::Remove(const std::string& name, const ArchiveFile& file) const {
   struct stat now {};

@@ -66,6 +66,15 @@ class ArchiveFolder {
   void RemoveTemporary() const;
   // Removes NAME, unless it has changed since it was opened as `file` (kConflict).
   Status Remove(const std::string& name, const ArchiveFile& file) const;
+  // Renames NAME to NAME.replaced-N, which no pattern for segments matches, and returns that name.
+  Result<std::string> SetAside(const std::string& name) const;
+
+  // For as long as this object lives; the ledger's own lock is another. kConflict: another process has it.
+  Status Lock() const;
+  // Replaces a file that has this name.
+  Result<ArchiveFile> CreateFile(const std::string& name) const;
+  void Discard(const std::string& name) const;
+  Status Rename(const std::string& from, const std::string& to) const;
 
  private:
   explicit ArchiveFolder(ArchiveFile folder) : folder_(std::move(folder)) {}

@@ -12,6 +12,9 @@
 #include <utility>
 
 #include "operator/keys/archive/archive_folder.h"
+#include "operator/keys/archive/archive_warning.h"
+#include "operator/keys/archive/bucket_store.h"
+#include "operator/keys/archive/segment_repair.h"
 #include "src/base/log.h"
 #include "src/base/read_file.h"
 #include "src/base/write_file.h"
@@ -21,6 +24,10 @@ namespace {
 
 constexpr Duration kMeasureEvery = std::chrono::seconds(1), kScanEvery = std::chrono::seconds(2);
 constexpr Duration kFirstRetry = std::chrono::seconds(2), kMaxRetry = std::chrono::minutes(1);
+constexpr Duration kCheckEvery = std::chrono::minutes(1);
+constexpr Duration kStoredCheckEvery = std::chrono::hours(24);  // of a server that keeps trial uploads
+// As in the chart's alert. A restart or a quiet day causes a short lag.
+constexpr Duration kMaxLag = std::chrono::hours(1), kLagPersists = std::chrono::minutes(15);
 constexpr int kNice = 10;  // at 19, a busy service would write faster than this thread compresses
 
 // One line: "ID on" or "ID off", for what --ledger-compress=auto means here. It moves with the folder.
@@ -45,37 +52,6 @@ Result<std::optional<LedgerIdentity>> ReadIdentity(const ArchiveFolder& folder) 
   return LedgerIdentity{text->substr(0, kIdDigits), rest == " on\n"};
 }
 
-// Succeeds only after it has read these bytes from the bucket. kConflict: the key has other content.
-Status StoreAt(s3::Bucket& bucket, const std::string& key, const s3::Content& content, const std::stop_token& stop) {
-  auto same = bucket.Compare(key, content, stop);
-  if (!same && same.error().kind == ErrorKind::kNotFound) {
-    Status created = bucket.Create(key, content, stop);
-    // A conflict may be our own earlier upload, whose answer was lost.
-    if (!created && created.error().kind != ErrorKind::kConflict) return created;
-    same = bucket.Compare(key, content, stop);
-    if (created && same && !*same)
-      return Fail(Error::Transient("the uploaded object differs when it is read back: " + key));
-  }
-  if (!same) return Fail(std::move(same).error());
-  if (!*same) return Fail(Error::Conflict("the bucket has different content at " + key));
-  return {};
-}
-
-// At LEDGER/PATH, or beside it if that is taken: a volume restored from a snapshot writes other records under old
-// names.
-Status StoreFile(s3::Bucket& bucket, const std::string& ledger, const std::string& path, const ArchiveFile& file,
-                 const std::stop_token& stop) {
-  const s3::Content content = file.content();
-  Status stored = StoreAt(bucket, ledger + "/" + path, content, stop);
-  if (stored || stored.error().kind != ErrorKind::kConflict) return stored;
-  const auto digests = s3::DigestsOf(content);
-  if (!digests) return Fail(digests.error());
-  const std::string other = fmt::format("{}-conflict-{}/{}", ledger, digests->sha256_hex.substr(0, kIdDigits), path);
-  log::Warn("the bucket has different content under this file's name; using another name",
-            {{"file", file.path()}, {"object", other}});
-  return StoreAt(bucket, other, content, stop);
-}
-
 }  // namespace
 
 Result<VolumeSpace> MeasureVolume(const std::string& path) {
@@ -94,8 +70,9 @@ Archiver::Archiver(ArchiverOptions options, Clock& clock, Metrics& metrics)
                                     "Age of the oldest closed segment that is not in the bucket yet")),
       unarchived_(
           metrics.GetGauge("rempart_ledger_unarchived_segments", "Closed segments that are not in the bucket yet")),
-      failures_(metrics.GetCounter("rempart_ledger_archive_failures_total",
-                                   "Failed attempts to compress, upload or prune a segment")) {
+      failures_(metrics.GetCounter(
+          "rempart_ledger_archive_failures_total",
+          "Failed attempts to compress, upload or prune a segment, and failed checks of the bucket")) {
   Measure();
   const auto folder = ArchiveFolder::Open(options_.state_dir + "/ledger");
   if (!folder) return;
@@ -130,12 +107,42 @@ VolumeSpace Archiver::Measure() {
   const bool low = IsLowOnSpace(*space);
   if (low_on_space_.exchange(low) != low && low)
     log::Warn("the ledger's volume is almost full; expand it, or configure a bucket", {{"free_bytes", space->free}});
+  filling_up_ = IsFillingUp(*space, filling_up_);
+  const char* const fix = options_.bucket ? "expand it" : "expand it, or archive the ledger to a bucket";
+  SetWarning(Topic::kVolume, filling_up_
+                                 ? fmt::format("the ledger's volume is nearly full, and no key can be used once "
+                                               "it is full: {}",
+                                               fix)
+                                 : "");
   return *space;
+}
+
+std::string Archiver::Warning() const {
+  const std::scoped_lock lock(mutex_);
+  return warnings_.empty() ? "" : warnings_.begin()->second;
+}
+
+void Archiver::SetWarning(Topic topic, std::string warning) {
+  const std::scoped_lock lock(mutex_);
+  if (warning.empty()) {
+    warnings_.erase(topic);
+  } else {
+    warnings_[topic] = std::move(warning);
+  }
 }
 
 void Archiver::PublishLag() {
   const WallTime oldest = oldest_unarchived_.load(), now = clock_.Now();
-  lag_seconds_.Set(oldest < now ? std::chrono::duration<double>(now - oldest).count() : 0);
+  const Duration lag = oldest < now ? now - oldest : Duration{};
+  lag_seconds_.Set(std::chrono::duration<double>(lag).count());
+  const MonoTime mono = clock_.Mono();
+  std::unique_lock lock(mutex_);
+  lags_since_ = lag > kMaxLag ? std::optional(lags_since_.value_or(mono)) : std::nullopt;
+  const bool persists = lags_since_ && mono - *lags_since_ >= kLagPersists;
+  lock.unlock();
+  SetWarning(Topic::kLag, persists ? "the ledger's archive is more than an hour behind, so its volume will fill up: "
+                                     "check the bucket's speed and the key service's CPU limit"
+                                   : "");
 }
 
 bool Archiver::Step(std::optional<std::uint64_t> anchored, const std::stop_token& stop) {
@@ -174,11 +181,23 @@ bool Archiver::Step(std::optional<std::uint64_t> anchored, const std::stop_token
   PublishLag();
   if (!identified) return false;
 
+  if (Execute(*folder, plan, stop)) return true;
+  // An upload that waits for its retry checks the bucket already.
+  if (options_.bucket && anchored && plan.upload.empty() && plan.prune.empty() && clock_.Mono() >= next_check_ &&
+      Attempt(check_retry_, [&] { return CheckBucket(stop); }))
+    next_check_ = clock_.Mono() + kCheckEvery;
+  return false;
+}
+
+bool Archiver::Execute(const ArchiveFolder& folder, const ArchivePlan& plan, const std::stop_token& stop) {
+  // Work that is gone no longer fails.
+  if (plan.compress.empty()) Reset(compress_retry_);
+  if (plan.upload.empty() && plan.prune.empty()) Reset(bucket_retry_);
   const bool compressed =
-      !plan.compress.empty() && Attempt(compress_retry_, [&] { return Compress(*folder, plan.compress, stop); });
+      !plan.compress.empty() && Attempt(compress_retry_, [&] { return Compress(folder, plan.compress, stop); });
   const auto archive = [&](const std::string& name, bool prune) {
     if (name.empty() || (compressed && name == plan.compress)) return false;
-    return Attempt(bucket_retry_, [&] { return Archive(*folder, name, prune, stop); });
+    return Attempt(bucket_retry_, [&] { return Archive(folder, name, prune, stop); });
   };
   const bool pruned = archive(plan.prune, true);
   const bool uploaded = archive(plan.upload, false);
@@ -213,7 +232,7 @@ bool Archiver::Attempt(Retry& retry, const std::function<Status()>& work) {
   if (clock_.Mono() < retry.at) return false;
   const Status done = work();
   if (done) {
-    retry.delay = {};
+    Reset(retry);
     return true;
   }
   if (done.error().kind == ErrorKind::kCancelled) return false;
@@ -221,11 +240,32 @@ bool Archiver::Attempt(Retry& retry, const std::function<Status()>& work) {
   retry.at = clock_.Mono() + retry.delay;
   failures_.Add();
   log::Error(retry.failure, {{"error", done.error()}, {"retry_in", FormatDuration(retry.delay)}});
+  if (++retry.failures == 1) retry.first_failure = clock_.Mono();
+  if (!FailurePersists(done.error(), retry.failures, clock_.Mono() - retry.first_failure)) return false;
+  if (retry.topic == Topic::kUpload || retry.topic == Topic::kBucketCheck) {
+    SetWarning(retry.topic, BucketWarning(done.error()));
+  } else if (retry.topic != Topic::kCompression || done.error().kind != ErrorKind::kInvalid) {
+    // Two files that differ hold up no other segment.
+    SetWarning(retry.topic,
+               "the ledger's segments cannot be compressed or archived, so its volume will fill up: fix the volume's "
+               "error in the key service's log");
+  }
   return false;
+}
+
+void Archiver::Reset(Retry& retry) {
+  retry.delay = {};
+  retry.failures = 0;
+  SetWarning(retry.topic, "");
 }
 
 Status Archiver::Compress(const ArchiveFolder& folder, const std::string& name, const std::stop_token& stop) {
   Status done = folder.Compress(name, stop);
+  if (!done && done.error().kind == ErrorKind::kInvalid) {
+    const auto chosen = KeepContinuedForm(folder, name, stop);
+    if (!chosen) done = Fail(chosen.error());
+    if (chosen.value_or(false)) return {};
+  }
   if (done) {
     log::Info("compressed a ledger segment", {{"file", name}});
   } else {
@@ -236,26 +276,13 @@ Status Archiver::Compress(const ArchiveFolder& folder, const std::string& name, 
 
 Status Archiver::Archive(const ArchiveFolder& folder, const std::string& name, bool prune,
                          const std::stop_token& stop) {
-  const std::string ledger = options_.region + "/" + id_;
-  const std::string replica = fmt::format("replica-{}/", options_.replica);
-  // The public keys first: a segment cannot be verified without them. ledger.pub.pem is a copy of one of these.
-  const auto state = ArchiveFolder::Open(options_.state_dir);
-  if (!state) return Fail(state.error());
-  const auto names = state->Names();
-  if (!names) return Fail(names.error());
-  for (const std::string& key : *names) {
-    if (!key.starts_with("ledger-") || !key.ends_with(".pub.pem")) continue;
-    const auto file = state->OpenFile(key);
-    if (!file) return Fail(file.error());
-    if (Status stored = StoreFile(*options_.bucket, ledger, replica + key, *file, stop); !stored) return stored;
-  }
-
+  // The public keys first: a segment cannot be verified without them.
+  if (const auto keys = StorePublicKeys(stop); !keys) return Fail(keys.error());
   const auto file = folder.OpenFile(name);
   if (!file) return Fail(file.error());
   // Also before pruning: the object may have been removed or changed since its upload.
   progress_.archived.erase(name);
-  if (Status stored = StoreFile(*options_.bucket, ledger, replica + "ledger/" + name, *file, stop); !stored)
-    return stored;
+  if (const auto stored = Store("ledger/" + name, *file, stop); !stored) return Fail(stored.error());
   progress_.archived.insert(name);
   if (prune) {
     if (Status removed = folder.Remove(name, *file); !removed) return removed;
@@ -263,6 +290,50 @@ Status Archiver::Archive(const ArchiveFolder& folder, const std::string& name, b
   log::Info(prune ? "removed an archived ledger segment from the volume" : "archived a ledger segment",
             {{"file", name}, {"ledger_id", id_}});
   return {};
+}
+
+// Returns each key's object and file. ledger.pub.pem is a copy of one of them.
+Result<std::vector<std::pair<std::string, ArchiveFile>>> Archiver::StorePublicKeys(const std::stop_token& stop) {
+  const auto state = ArchiveFolder::Open(options_.state_dir);
+  if (!state) return Fail(state.error());
+  const auto names = state->Names();
+  if (!names) return Fail(names.error());
+  std::vector<std::pair<std::string, ArchiveFile>> stored;
+  for (const std::string& name : *names) {
+    if (!name.starts_with("ledger-") || !name.ends_with(".pub.pem")) continue;
+    auto file = state->OpenFile(name);
+    if (!file) return Fail(file.error());
+    auto object = Store(name, *file, stop);
+    if (!object) return Fail(object.error());
+    stored.emplace_back(*std::move(object), *std::move(file));
+  }
+  return stored;
+}
+
+// Uses the public keys, which belong in the bucket anyway.
+Status Archiver::CheckBucket(const std::stop_token& stop) {
+  const auto keys = StorePublicKeys(stop);
+  if (!keys) return Fail(keys.error());
+  if (keys->empty())
+    return Fail(Error::NotFound(options_.state_dir + " has no ledger-ID.pub.pem: restart the service to write it"));
+  if (clock_.Mono() < next_write_check_) return {};
+  const auto random = options_.new_id();
+  if (!random) return Fail(random.error());
+  const auto& [object, file] = keys->front();
+  const std::string unused =
+      fmt::format("{}/{}/replica-{}/write-check-{}", options_.region, id_, options_.replica, *random);
+  const auto kept = CheckBucketTakesWrites(*options_.bucket, object, unused, file.content(), stop);
+  if (!kept) return Fail(kept.error());
+  if (*kept) {
+    log::Warn("the bucket stored a trial upload with a wrong Content-MD5; checking writes only once a day");
+    next_write_check_ = clock_.Mono() + kStoredCheckEvery;
+  }
+  return {};
+}
+
+Result<std::string> Archiver::Store(const std::string& path, const ArchiveFile& file, const std::stop_token& stop) {
+  return StoreInBucket(*options_.bucket, options_.region + "/" + id_,
+                       fmt::format("replica-{}/{}", options_.replica, path), file.content(), stop);
 }
 
 }  // namespace rempart::keys

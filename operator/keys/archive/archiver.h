@@ -6,11 +6,15 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include "operator/keys/archive/archive_plan.h"
 #include "operator/keys/ledger/ledger.h"
@@ -21,6 +25,7 @@
 
 namespace rempart::keys {
 
+class ArchiveFile;
 class ArchiveFolder;
 
 struct ArchiverOptions {
@@ -36,8 +41,8 @@ struct ArchiverOptions {
 
 Result<VolumeSpace> MeasureVolume(const std::string& path);
 
-// Owned by the key service's main, which creates it before it opens the ledger. low_on_space() is for any thread; the
-// other functions are for one thread at a time.
+// Owned by the key service's main, which creates it before it opens the ledger. low_on_space() and Warning() are for
+// any thread; the other functions are for one thread at a time.
 class Archiver {
  public:
   Archiver(ArchiverOptions options, Clock& clock, Metrics& metrics);
@@ -47,19 +52,28 @@ class Archiver {
   void StartWithoutLedger();
   // Works until it is stopped. The calling thread measures the volume; a thread of low priority does the rest.
   void Run(Ledger& ledger, std::stop_token stop);
-  // One round of Run: compresses, uploads and prunes at most one segment each. True if anything was done.
+  // One round of Run: compresses, uploads and prunes at most one segment each. True if anything was done. Without
+  // such work, it checks once a minute that the bucket can be read and written.
   // `anchored` is Ledger::anchored(), or nothing while the ledger is not open.
   bool Step(std::optional<std::uint64_t> anchored, const std::stop_token& stop);
 
   // See IsLowOnSpace. At most a second old, also while an upload hangs.
   bool low_on_space() const { return low_on_space_.load(); }
+  // What will stop the service later, as one sentence with the fix and without credentials; "" if nothing is known.
+  // Never waits for the disk or the bucket.
+  std::string Warning() const;
 
  private:
+  // Subjects of warnings. Causes come before their effects, because only the first is shown.
+  enum class Topic { kUpload, kBucketCheck, kFolder, kId, kVolume, kCompression, kLag };
+
   // When a kind of work is tried again after it failed.
   struct Retry {
+    Topic topic;
     const char* failure;  // for the log
-    MonoTime at;
+    MonoTime at, first_failure;
     Duration delay{};
+    int failures = 0;  // in a row
   };
 
   void Work(const Ledger* ledger, const std::stop_token& stop);
@@ -67,8 +81,14 @@ class Archiver {
   void PublishLag();
   Status Identify(const ArchiveFolder& folder, bool ledger_is_open);
   bool Attempt(Retry& retry, const std::function<Status()>& work);
+  void Reset(Retry& retry);
+  void SetWarning(Topic topic, std::string warning);
+  bool Execute(const ArchiveFolder& folder, const ArchivePlan& plan, const std::stop_token& stop);
   Status Compress(const ArchiveFolder& folder, const std::string& name, const std::stop_token& stop);
   Status Archive(const ArchiveFolder& folder, const std::string& name, bool prune, const std::stop_token& stop);
+  Result<std::vector<std::pair<std::string, ArchiveFile>>> StorePublicKeys(const std::stop_token& stop);
+  Status CheckBucket(const std::stop_token& stop);
+  Result<std::string> Store(const std::string& path, const ArchiveFile& file, const std::stop_token& stop);
 
   const ArchiverOptions options_;
   Clock& clock_;
@@ -77,15 +97,22 @@ class Archiver {
   std::atomic<bool> low_on_space_{false};
   std::atomic<WallTime> oldest_unarchived_{WallTime::max()};
 
+  mutable std::mutex mutex_;
+  std::map<Topic, std::string> warnings_;  // guarded by mutex_
+  std::optional<MonoTime> lags_since_;     // guarded by mutex_
+  std::atomic<bool> filling_up_{false};
+
   // Used only by the thread that calls Step.
   std::optional<std::uint64_t> found_ledger_;  // inode of a folder that had segments before the ledger was opened
   std::string id_;                             // empty until the folder has one
   bool compress_ = false;
   ArchiveProgress progress_;
-  Retry scan_retry_{"cannot read the ledger's folder"};
-  Retry id_retry_{"cannot store the ledger's id; segments are not compressed or archived until then"};
-  Retry compress_retry_{"cannot compress a ledger segment"};
-  Retry bucket_retry_{"cannot archive a ledger segment; it stays on the volume"};
+  MonoTime next_check_, next_write_check_;
+  Retry scan_retry_{Topic::kFolder, "cannot read the ledger's folder"};
+  Retry id_retry_{Topic::kId, "cannot store the ledger's id; segments are not compressed or archived until then"};
+  Retry compress_retry_{Topic::kCompression, "cannot compress a ledger segment"};
+  Retry bucket_retry_{Topic::kUpload, "cannot archive a ledger segment; it stays on the volume"};
+  Retry check_retry_{Topic::kBucketCheck, "cannot use the bucket of the ledger's archive"};
 
   std::jthread without_ledger_;  // last: it uses all the others
 };

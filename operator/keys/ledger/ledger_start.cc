@@ -104,8 +104,8 @@ class Starter {
     if (!former) return Fail(former.error());
     if (!restored && std::ranges::find(start_.new_ledger, *former) == start_.new_ledger.end()) {
       refusal.message += fmt::format(
-          ". Restore the original files, or set this ledger aside and start a new one with --new-ledger {} "
-          "(chart value keys.ledger.startNewAfter)",
+          ". Restore the original files with rempart-keys restore-segment, or set this ledger aside and start a new "
+          "one with --new-ledger {} (chart value keys.ledger.startNewAfter)",
           *former);
       return Fail(std::move(refusal));
     }

@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <latch>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include "src/zstd/zstd.h"
 #include "tests/unit/keys/archive/archive_fixture.h"
@@ -14,14 +16,18 @@
 namespace rempart::keys::archive_test::archiver {
 
 using namespace std::chrono_literals;
+using testing::AllOf;
 using testing::Contains;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::Key;
+using testing::Not;
 using testing::Pair;
 
 using Compression = ArchiveFixture;
 using Archiving = ArchiveFixture;
+using BucketCheck = ArchiveFixture;
+using ArchiveWarning = ArchiveFixture;
 
 TEST_F(Compression, WaitsForTheAnchorAndKeepsContentAndTime) {
   Start();
@@ -221,6 +227,134 @@ TEST_F(Archiving, PrunesOnlyCompressedSegmentsBeforeTheLedgerIsOpen) {
   EXPECT_THAT(bucket_->objects, Contains(Key(Object(Packed(1)))));
 }
 
+TEST_F(Archiving, PrunesWhatIsInColdStorageOnlyIfItsDigestsMatch) {
+  Start(bucket_, CompressMode::kOff);
+  WriteSegments();
+  Settle();
+  bucket_->cold = {KeyObject(), Object(Plain(1)), Object(Plain(11))};
+  bucket_->objects[Object(Plain(11))] = "other records";
+  Start(bucket_, CompressMode::kOff);
+  Write(Plain(31), "records from 31\n");
+  clock_.Advance(24h);
+  Settle();
+  EXPECT_EQ(Failures(), 0);
+  EXPECT_THAT(Files(), ElementsAre(Plain(31)));
+  EXPECT_THAT(bucket_->objects, Contains(Pair(HasSubstr("aaaa-conflict-"), "records from 11\n")));
+  EXPECT_EQ(bucket_->objects.size(), 5);
+}
+
+TEST_F(BucketCheck, FindsEachFaultOfAQuietLedgerAtStartAndLater) {
+  WriteQuietLedger();
+  const std::vector<std::pair<Error, std::string>> faults{
+      {Answer(ErrorKind::kDenied, 403, "InvalidAccessKeyId"), "put valid credentials"},
+      {Answer(ErrorKind::kDenied, 403, "AccessDenied"), "s3:PutObject"},
+      {Answer(ErrorKind::kDenied, 0, s3::kNoCredentials), "put access-key-id"},
+      {Answer(ErrorKind::kInvalid, 404, "NoSuchBucket"), "create the bucket"},
+      {Answer(ErrorKind::kInvalid, 400, "AuthorizationHeaderMalformed"), "--archive-region"},
+      {Answer(ErrorKind::kInvalid, 307, "AKIASECRET"), "--archive-region"}};
+  for (const auto& [error, fix] : faults) {
+    for (std::optional<Error>* fault : {&bucket_->write_error, &bucket_->read_error}) {
+      const double failures = Failures();
+      *fault = error;
+      Start(bucket_);
+      RunFor(10s);
+      EXPECT_THAT(archiver_->Warning(), AllOf(HasSubstr(fix), Not(HasSubstr("AKIASECRET"))));
+      EXPECT_GT(Failures(), failures);
+      fault->reset();
+      RunFor(60s);
+      EXPECT_EQ(archiver_->Warning(), "");
+      *fault = error;
+      RunFor(70s);
+      EXPECT_THAT(archiver_->Warning(), HasSubstr(fix));
+      fault->reset();
+    }
+  }
+  EXPECT_THAT(bucket_->objects, ElementsAre(Key(KeyObject())));
+}
+
+TEST_F(BucketCheck, AddsNothingToAWriteOnceBucketAndReplacesAnExpiredKey) {
+  WriteQuietLedger();
+  bucket_->denies_overwrites = true;
+  Start(bucket_);
+  RunFor(5min);
+  bucket_->objects.clear();
+  RunFor(5min);
+  EXPECT_EQ(Failures(), 0);
+  EXPECT_EQ(bucket_->trials, 2 * 10);
+  EXPECT_THAT(bucket_->objects, ElementsAre(Pair(KeyObject(), "key")));
+}
+
+TEST_F(BucketCheck, WritesOnceADayToAServerThatKeepsTrials) {
+  WriteQuietLedger();
+  bucket_->keeps_trials = true;
+  bucket_->objects[KeyObject()] = "another key";
+  Start(bucket_);
+  RunFor(5min);
+  EXPECT_EQ(bucket_->trials, 1);
+  clock_.Advance(24h);
+  Settle();
+  EXPECT_EQ(bucket_->trials, 2);
+  EXPECT_EQ(bucket_->objects.at(KeyObject()), "another key");
+}
+
+TEST_F(ArchiveWarning, IgnoresAShortOutageButCountsIt) {
+  WriteQuietLedger();
+  Start(bucket_);
+  bucket_->read_error = Answer(ErrorKind::kTransient, 0, s3::kNoAnswer);
+  RunFor(50s);
+  EXPECT_EQ(archiver_->Warning(), "");
+  EXPECT_EQ(Failures(), 5);
+  RunFor(20s);
+  EXPECT_THAT(archiver_->Warning(), HasSubstr("NetworkPolicies"));
+}
+
+TEST_F(ArchiveWarning, NamesTheFailedUploadBeforeTheFullVolume) {
+  Start(bucket_);
+  WriteSegments();
+  bucket_->corrupts = true;
+  free_percent_ = 10;
+  RunFor(60s);
+  EXPECT_THAT(archiver_->Warning(), HasSubstr("a new prefix"));
+  bucket_->corrupts = false;
+  bucket_->objects.clear();
+  RunFor(60s);
+  EXPECT_THAT(archiver_->Warning(), HasSubstr("nearly full"));
+}
+
+TEST_F(ArchiveWarning, FollowsTheVolumeWithoutFlapping) {
+  WriteQuietLedger();
+  Start();
+  for (const auto& [percent, warns] : {std::pair(21U, false), {19, true}, {21, true}, {23, false}}) {
+    free_percent_ = percent;
+    Settle();
+    EXPECT_EQ(archiver_->Warning().contains("expand it"), warns) << percent;
+  }
+}
+
+TEST_F(ArchiveWarning, ReportsFailingCompression) {
+  Start();
+  WriteSegments();
+  std::filesystem::create_directory(dir_ / "ledger/.compressing");
+  RunFor(70s);
+  EXPECT_THAT(archiver_->Warning(), HasSubstr("cannot be compressed"));
+  dir_.Remove("ledger/.compressing");
+  RunFor(60s);
+  EXPECT_EQ(archiver_->Warning(), "");
+}
+
+TEST_F(ArchiveWarning, ReportsALagOnlyIfItLasts) {
+  WriteSegments();
+  clock_.Advance(2h);
+  Start(bucket_, CompressMode::kOff);
+  ASSERT_TRUE(archiver_->Step(kAllAnchored, {}));
+  EXPECT_EQ(archiver_->Warning(), "");
+  clock_.Advance(15min);
+  ASSERT_TRUE(archiver_->Step(kAllAnchored, {}));
+  EXPECT_THAT(archiver_->Warning(), HasSubstr("more than an hour behind"));
+  Settle();
+  EXPECT_EQ(archiver_->Warning(), "");
+}
+
 class AnchoredLedger final : public Ledger {
  public:
   Status Append(const LedgerEntry&) override { return {}; }
@@ -249,6 +383,7 @@ TEST_F(Archiving, MeasuresSpaceAndLagWhileAnUploadHangs) {
   clock_.Advance(1s);
   while (GaugeOf("archive_lag_seconds") != 1) std::this_thread::yield();  // a gauge gives no event
   EXPECT_TRUE(archiver_->low_on_space());
+  EXPECT_THAT(archiver_->Warning(), HasSubstr("nearly full"));
   EXPECT_EQ(GaugeOf("free_bytes"), 4000);
 }
 

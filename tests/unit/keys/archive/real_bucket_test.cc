@@ -128,6 +128,41 @@ TEST_F(RealBucket, KeepsEverythingInAnOutageAndCatchesUp) {
   EXPECT_EQ(real_->Compare(Object(Packed(1)), Bytes(first), {}), true);
 }
 
+TEST_F(RealBucket, DigestsTellObjectsApart) {
+  EXPECT_EQ(real_->CompareDigests("object", Bytes("abc"), {}).error().kind, ErrorKind::kNotFound);
+  ASSERT_TRUE(real_->Create("object", Bytes("abc"), {}));
+  EXPECT_EQ(real_->CompareDigests("object", Bytes("abc"), {}), true);
+  EXPECT_EQ(real_->CompareDigests("object", Bytes("abd"), {}), false);
+}
+
+TEST_F(RealBucket, StoresNoTrialUpload) {
+  EXPECT_EQ(real_->TryWrite("unused", Bytes("abc"), {}), false);
+  EXPECT_EQ(real_->Compare("unused", Bytes("abc"), {}).error().kind, ErrorKind::kNotFound);
+  WriteQuietLedger();
+  Start(real_);
+  RunFor(3min);
+  EXPECT_EQ(Failures(), 0);
+  EXPECT_EQ(real_->Compare(KeyObject(), Bytes("key"), {}), true);
+}
+
+TEST_F(RealBucket, FindsCredentialsThatCanNoLongerWrite) {
+  WriteQuietLedger();
+  Start(real_);
+  Settle();
+  credentials_.Write("access-key-id", Setting("READER"));
+  RunFor(70s);
+  EXPECT_EQ(real_->Compare(KeyObject(), Bytes("key"), {}), true);
+  EXPECT_THAT(archiver_->Warning(), HasSubstr("s3:PutObject"));
+}
+
+TEST_F(RealBucket, FindsAMissingBucket) {
+  options_.url = Setting("URL") + "-missing";
+  WriteQuietLedger();
+  Start(*s3::OpenBucket(options_));
+  RunFor(10s);
+  EXPECT_THAT(archiver_->Warning(), HasSubstr("create the bucket"));
+}
+
 TEST_F(RealBucket, RefusesACertificateOfAnUnknownCA) {
   options_.ca_file.clear();
   const Status created = (*s3::OpenBucket(options_))->Create("object", Bytes("x"), {});

@@ -81,7 +81,7 @@ CommandResult ExportLedger(const ExportArguments& arguments, const KeyCommandDep
     for (const std::string& path : report.set_aside) {
       warnings += fmt::format(
           "error: the earlier export differs from replica {} and was kept as {}: the ledger was changed, or this "
-          "folder holds another installation's\n",
+          "folder holds another installation's. Keep it as evidence, and export into a new folder\n",
           endpoint.replica, path);
     }
     if (exported) {

@@ -9,7 +9,9 @@
 #include <string_view>
 #include <utility>
 
+#include "operator/cli/keys/ledger_audit.h"
 #include "operator/cli/keys/ledger_inputs.h"
+#include "src/base/printable.h"
 
 namespace rempart::cli {
 namespace {
@@ -81,6 +83,78 @@ std::string DescribeMissing(const std::vector<int>& replicas) {
       fmt::join(replicas, ", "));
 }
 
+std::string TextOfCurrent(const keys::RegionVerdict& region) {
+  if (region.ledgers.size() == 1 && region.missing.empty()) return TextOfLedger(region.ledgers.begin()->second);
+  std::string text = LedgerAnswerText(region.answer);
+  text += region.missing.empty() ? fmt::format(": the ledgers of {} replicas\n", region.ledgers.size())
+                                 : ": " + DescribeMissing(region.missing) + "\n";
+  for (const auto& [replica, verdict] : region.ledgers)
+    text += fmt::format("replica {}: {}", replica, TextOfLedger(verdict));
+  return text;
+}
+
+// Whoever can add a file chooses its name, which must not forge a line of the output.
+std::string PathLine(const std::string& text) {
+  constexpr std::size_t kMaxText = 8192;
+  return Printable(text, kMaxText);
+}
+
+// For an answer that is worse than that of the current ledgers.
+std::string FirstCause(const LedgerAudit& audit) {
+  for (const LedgerAudit::Former& former : audit.former)
+    if (former.verdict.answer == audit.answer) return "the former ledger " + former.folder;
+  for (const OtherFile& file : audit.others)
+    if (AnswerOf(file) == audit.answer) return file.path + " " + file.what;
+  return "";
+}
+
+std::string LedgerText(const LedgerAudit& audit) {
+  std::string text;
+  if (audit.answer != audit.current.answer)
+    text = fmt::format("{}: {}\ncurrent ledger: ", LedgerAnswerText(audit.answer), PathLine(FirstCause(audit)));
+  text += TextOfCurrent(audit.current);
+  for (const LedgerAudit::Former& former : audit.former)
+    text += PathLine(former.folder) + ": " + TextOfLedger(former.verdict);
+  if (!audit.others.empty()) text += "other files:\n";
+  for (const OtherFile& file : audit.others) {
+    text += fmt::format("  {:<15}{}\n", file.state == OtherFile::State::kVerified ? "verified" : "not verified",
+                        PathLine(file.path + " " + file.what));
+  }
+  return text;
+}
+
+std::string LedgerJson(const LedgerAudit& audit) {
+  // A script that knows nothing of replicas or former ledgers still sees the overall answer and every problem.
+  const keys::RegionVerdict& region = audit.current;
+  Json json = JsonOfLedger(region.ledgers.begin()->second);
+  Json problems = Json::array(), replicas = Json::array(), former = Json::array(), others = Json::array();
+  const auto add_ledger = [&](Json& list, const keys::LedgerVerdict& verdict, const char* name, Json value) {
+    Json one = JsonOfLedger(verdict);
+    for (const Json& problem : one["problems"]) problems.push_back(problem);
+    one.erase("version");
+    one[name] = std::move(value);
+    list.push_back(std::move(one));
+  };
+  const auto add_problem = [&](const std::string& file, const std::string& message) {
+    problems.push_back({{"file", file}, {"line", 0}, {"record", 0}, {"message", message}});
+  };
+  for (const auto& [replica, verdict] : region.ledgers) add_ledger(replicas, verdict, "replica", replica);
+  if (!region.missing.empty()) add_problem("", DescribeMissing(region.missing));
+  for (const LedgerAudit::Former& one : audit.former) add_ledger(former, one.verdict, "folder", one.folder);
+  for (const OtherFile& file : audit.others) {
+    others.push_back(
+        {{"file", file.path}, {"verified", file.state == OtherFile::State::kVerified}, {"message", file.what}});
+    if (AnswerOf(file) != keys::LedgerVerdict::Answer::kProven) add_problem(file.path, file.what);
+  }
+  json["answer"] = LedgerAnswerText(audit.answer);
+  json["problems"] = std::move(problems);
+  json["replicas"] = std::move(replicas);
+  json["missingReplicas"] = region.missing;
+  json["formerLedgers"] = std::move(former);
+  json["otherFiles"] = std::move(others);
+  return json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
 }  // namespace
 
 const char* LedgerAnswerText(keys::LedgerVerdict::Answer answer) {
@@ -106,6 +180,7 @@ CLI::App* AddLedgerCommand(CLI::App& app, LedgerArguments& arguments) {
   verify->footer(
       "Works offline, without a cluster or an HSM. Prints the last signed record and its time, or the first invalid "
       "record.\n"
+      "Every file in a folder is verified or named, former ledgers too.\n"
       "Exit status: 0 proven, 1 not proven, 2 unknown.\n\n"
       "  kubectl rempart ledger verify ledger/ --key ledger.pub.pem\n"
       "  kubectl rempart ledger verify export/ --key public-keys/\n"
@@ -144,43 +219,13 @@ CommandResult VerifyLedger(const LedgerArguments& arguments, const keys::ReadSom
     if (!head) return Unusable("--checkpoint " + text + ": " + head.error().message);
     kept.push_back(*std::move(head));
   }
-  const auto copies = FindLedgerCopies(arguments.files, standard_input);
-  if (!copies) return Unusable(copies.error().message);
+  const auto inventory = ListLedgerInputs(arguments.files, standard_input, *public_keys);
+  if (!inventory) return Unusable(inventory.error().message);
 
-  const keys::RegionVerdict verdict = keys::VerifyReplicas(*copies, *public_keys, kept, arguments.replica);
-  if (!kept.empty() && verdict.ledgers.size() > 1)
+  const LedgerAudit audit = AuditLedgers(*inventory, *public_keys, kept, arguments.replica);
+  if (!kept.empty() && audit.current.ledgers.size() > 1)
     return Unusable("--checkpoint applies to one ledger, but the files are from several replicas: add --replica N");
-  return {arguments.format == "json" ? LedgerJson(verdict) : LedgerText(verdict), "", LedgerExitCode(verdict.answer)};
-}
-
-std::string LedgerText(const keys::RegionVerdict& region) {
-  if (region.ledgers.size() == 1 && region.missing.empty()) return TextOfLedger(region.ledgers.begin()->second);
-  std::string text = LedgerAnswerText(region.answer);
-  text += region.missing.empty() ? fmt::format(": the ledgers of {} replicas\n", region.ledgers.size())
-                                 : ": " + DescribeMissing(region.missing) + "\n";
-  for (const auto& [replica, verdict] : region.ledgers)
-    text += fmt::format("replica {}: {}", replica, TextOfLedger(verdict));
-  return text;
-}
-
-std::string LedgerJson(const keys::RegionVerdict& region) {
-  // A script that knows nothing of replicas still sees the overall answer and every problem.
-  Json json = JsonOfLedger(region.ledgers.begin()->second);
-  Json problems = Json::array(), replicas = Json::array();
-  for (const auto& [replica, verdict] : region.ledgers) {
-    Json one = JsonOfLedger(verdict);
-    for (const Json& problem : one["problems"]) problems.push_back(problem);
-    one.erase("version");
-    one["replica"] = replica;
-    replicas.push_back(std::move(one));
-  }
-  if (!region.missing.empty())
-    problems.push_back({{"file", ""}, {"line", 0}, {"record", 0}, {"message", DescribeMissing(region.missing)}});
-  json["answer"] = LedgerAnswerText(region.answer);
-  json["problems"] = std::move(problems);
-  json["replicas"] = std::move(replicas);
-  json["missingReplicas"] = region.missing;
-  return json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+  return {arguments.format == "json" ? LedgerJson(audit) : LedgerText(audit), "", LedgerExitCode(audit.answer)};
 }
 
 }  // namespace rempart::cli

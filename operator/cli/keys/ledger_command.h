@@ -26,15 +26,11 @@ struct LedgerArguments {
 // Returns the subcommand `ledger`.
 CLI::App* AddLedgerCommand(CLI::App& app, LedgerArguments& arguments);
 
-// Exit code 0: proven. 1: not proven. 2: unknown, because a file or key is unreadable or empty. `standard_input` is
-// read only once.
+// Exit code 0: proven. 1: not proven. 2: unknown, because a file or key is unreadable or empty, or a file may have
+// records that were not verified. `standard_input` is read only once.
 CommandResult VerifyLedger(const LedgerArguments& arguments, const keys::ReadSome& standard_input);
 
 const char* LedgerAnswerText(keys::LedgerVerdict::Answer answer);  // "proven", "not proven", "unknown"
 int LedgerExitCode(keys::LedgerVerdict::Answer answer);
-
-// The same answer in text and JSON.
-std::string LedgerText(const keys::RegionVerdict& region);
-std::string LedgerJson(const keys::RegionVerdict& region);
 
 }  // namespace rempart::cli

@@ -11,8 +11,7 @@
 
 namespace rempart::cli {
 
-// `given`: segments, plain or .zst; folders with segments; an export's folder; - for standard input. Each segment is
-// returned once. Errors: kInvalid, naming the path.
+// The segments of the current ledgers, as ListLedgerInputs finds them.
 Result<std::vector<keys::LedgerCopy>> FindLedgerCopies(const std::vector<std::string>& given,
                                                        const keys::ReadSome& standard_input);
 

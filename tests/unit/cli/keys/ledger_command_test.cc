@@ -8,6 +8,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "operator/keys/ledger/ledger_folder.h"
 #include "operator/keys/ledger/ledger_line.h"
 #include "src/base/read_file.h"
 #include "src/crypto/private_key.h"
@@ -19,6 +20,8 @@ namespace {
 
 using ::testing::AllOf;
 using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
 
 class LedgerCommandTest : public ::testing::Test {
  protected:
@@ -49,19 +52,30 @@ class LedgerCommandTest : public ::testing::Test {
     const auto key = crypto::PrivateKey::Generate(crypto::KeyKind::kEcdsaP256);
     const std::string folder = "export/replica-" + std::to_string(replica);
     dir.Write(folder + "/ledger.pub.pem", key->public_key().ToPem());
-    dir.Write(folder + "/former-ledger-20260101T000000Z/ledger-000000000001.jsonl", "damaged\n");
     SystemClock clock;
     Metrics metrics;
+    keys::LedgerEntry first{.event = "use"};
+    if (with_former) {
+      const auto former = keys::Ledger::Open({.folder = dir / (folder + "/former-ledger-1"),
+                                              .sign = [&](std::string_view text) { return key->Sign(text); },
+                                              .replica = replica},
+                                             clock, metrics);
+      EXPECT_TRUE((*former)->Append({.event = "use", .key = "payments"}));
+      first = {.event = "new-ledger", .former = keys::ToText((*former)->head())};
+    }
     const auto ledger = keys::Ledger::Open({.folder = dir / (folder + "/ledger"),
                                             .sign = [&](std::string_view text) { return key->Sign(text); },
                                             .replica = replica,
                                             .replicas = all},
                                            clock, metrics);
-    EXPECT_TRUE((*ledger)->Append({.event = "use"}));
+    EXPECT_TRUE((*ledger)->Append(first));
     head = (*ledger)->head();
     arguments.files = arguments.keys = {dir / "export"};
   }
 
+  std::string Read(const std::string& name) const { return *ReadFile(dir / name, 100'000); }
+
+  bool with_former = false;
   kube::test::TempDir dir;
   LedgerArguments arguments;
   keys::LedgerHead head;
@@ -112,7 +126,7 @@ TEST_F(LedgerCommandTest, ReadsCompressedSegmentsAndPrefersPlainOnes) {
   const std::string plain_output = Run().output;
   const std::string compressed = *zstd::Compress(*ReadFile(dir / name, 100'000));
   dir.Write(name + ".zst", compressed.substr(0, compressed.size() / 2));
-  EXPECT_EQ(Run().output, plain_output);
+  EXPECT_THAT(Run().output, AllOf(StartsWith(plain_output), HasSubstr("not verified   " + dir / name + ".zst")));
   dir.Remove(name);
   EXPECT_EQ(Run().exit_code, 2) << "a truncated frame cannot be read";
   dir.Write(name + ".zst", compressed);
@@ -147,6 +161,85 @@ TEST_F(LedgerCommandTest, ProvesAnExportAndNoticesAMissingReplica) {
 
   dir.Write("export/replica-1/ledger/ledger-000000000001.jsonl", "damaged\n");
   EXPECT_THAT(Run().output, AllOf(HasSubstr("replica 0: proven"), HasSubstr("replica 1: not proven")));
+}
+
+TEST_F(LedgerCommandTest, VerifiesFormerLedgers) {
+  with_former = true;
+  Export(0, {0, 1});
+  Export(1, {0, 1});
+  const std::string folder = "export/replica-1/former-ledger-1", file = folder + "/" + keys::SegmentName(1);
+  CommandResult result = Run();
+  EXPECT_EQ(result.exit_code, 0) << result.output;
+  EXPECT_THAT(result.output, AllOf(HasSubstr(dir / folder + ": proven"), Not(HasSubstr("it replaced"))));
+
+  std::string text = Read(file);
+  dir.Write(file, text.replace(text.find("payments"), 1, "P"));
+  result = Run();
+  EXPECT_EQ(result.exit_code, 1);
+  EXPECT_THAT(result.output, StartsWith("not proven: the former ledger " + dir / folder + "\ncurrent ledger: proven"));
+  arguments.format = "json";
+  const Json json = Json::parse(Run().output);
+  EXPECT_EQ(json.at("answer"), "not proven");
+  EXPECT_EQ(json.at("problems").at(0).at("file"), dir / file);
+  EXPECT_EQ(json.at("formerLedgers").at(1).at("folder"), dir / folder);
+
+  arguments.format = "text";
+  arguments.replica = 0;
+  result = Run();
+  EXPECT_EQ(result.exit_code, 0);
+  EXPECT_THAT(result.output, AllOf(HasSubstr(dir / folder + " is not of replica 0"),
+                                   HasSubstr("replica-1/ledger/" + keys::SegmentName(1) + " is not of replica 0")));
+  arguments.replica = 1;
+  std::filesystem::remove_all(dir / folder);
+  EXPECT_THAT(Run().output, HasSubstr("it replaced a ledger that had record 1:"));
+}
+
+TEST_F(LedgerCommandTest, VerifiesOrNamesEveryOtherFile) {
+  Export(0, {});
+  arguments.keys = {dir / "export/replica-0/ledger.pub.pem"};
+  const std::string segment = "export/replica-0/ledger/" + keys::SegmentName(1);
+  const std::string good = Read(segment), other = Read("ledger/" + keys::SegmentName(1));
+  struct Row {
+    std::string name, content;
+    int exit_code;
+    bool verified;
+  };
+  for (const Row& row :
+       std::vector<Row>{{segment + ".zst", *zstd::Compress(good), 0, true},
+                        {segment + ".zst", *zstd::Compress(other), 1, false},
+                        {segment + ".differs", other, 1, false},
+                        {segment + ".zst.differs-2", *zstd::Compress(good + other), 1, false},
+                        {segment + ".zst.differs", *zstd::Compress(good), 0, true},
+                        {segment + ".zst.part", "", 2, false},
+                        {segment + ".bak", good, 0, true},
+                        {segment + ".bak", other, 2, false},
+                        {"export/replica-0/ledger/lock", other, 2, false},
+                        {"export/a/b/notes.txt", other, 2, false},
+                        {"export/a/b/notes.txt", "hello", 0, false},
+                        {"export/replica-0/ledger-01.pub.pem", Read("key.pem"), 0, false},
+                        {"export/replica-0/ledger-01.pub.pem", Read("export/replica-0/ledger.pub.pem"), 0, true}}) {
+    SCOPED_TRACE(row.name);
+    const std::string path = dir.Write(row.name, row.content);
+    arguments.format = "text";
+    const CommandResult result = Run();
+    EXPECT_EQ(result.exit_code, row.exit_code);
+    EXPECT_EQ(result.output.starts_with("proven"), row.exit_code == 0);
+    EXPECT_THAT(result.output, HasSubstr((row.verified ? "  verified       " : "  not verified   ") + path));
+    arguments.format = "json";
+    const Json json = Json::parse(Run().output);
+    EXPECT_EQ(json.at("otherFiles").size(), 2U) << "this one, and the public key";
+    EXPECT_EQ(json.at("problems").empty(), row.exit_code == 0);
+    dir.Remove(row.name);
+  }
+  dir.Write("export/replica-1/ledger.pub.pem", Read("key.pem"));
+  EXPECT_EQ(Run().exit_code, 2) << "the export of that replica was interrupted";
+}
+
+TEST_F(LedgerCommandTest, ReadsTheCompressedFormIfThePlainOneIsItsBeginning) {
+  const std::string name = "ledger/" + keys::SegmentName(1), whole = Read(name), before = Run().output;
+  dir.Write(name + ".zst", *zstd::Compress(whole));
+  dir.Write(name, whole.substr(0, whole.find('\n') + 10));
+  EXPECT_THAT(Run().output, AllOf(StartsWith(before), HasSubstr("  verified       " + dir / name + " has only")));
 }
 
 TEST_F(LedgerCommandTest, SaysWhatItCannotUse) {

@@ -14,13 +14,15 @@ namespace rempart {
 namespace {
 
 constexpr const char* kName = "rempart-keys";
-constexpr std::string_view kUsage = R"(Usage: rempart-keys serve|kms|prepare-token [OPTIONS]
+constexpr std::string_view kUsage = R"(Usage: rempart-keys serve|kms|prepare-token|restore-segment [OPTIONS]
 
 The key service: creates and uses keys inside an HSM, for pods on the nodes of one sovereign region.
 
   serve          Serve TenantKeys to clients of Vault's transit engine; see rempart-keys serve --help
   kms            Encrypt Kubernetes Secrets, as a KMS v2 plugin of kube-apiserver; see rempart-keys kms --help
   prepare-token  Create a token in a software HSM, unless it exists; see rempart-keys prepare-token --help
+  restore-segment
+                 Replace a damaged or missing segment of the ledger; see rempart-keys restore-segment --help
 
 Options:
   -h,--help    this text

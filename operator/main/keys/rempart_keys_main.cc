@@ -6,6 +6,7 @@
 #include "operator/main/keys/keys_options.h"
 #include "operator/main/keys/kms_app.h"
 #include "operator/main/keys/prepare_token.h"
+#include "operator/main/keys/restore_segment.h"
 #include "src/daemon/process.h"
 
 int main(int argc, char** argv) {
@@ -13,6 +14,7 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "prepare-token") return RunPrepareToken(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "kms") return RunKms(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == kOpenBackupMode) return RunOpenBackup(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "restore-segment") return RunRestoreSegment(argc - 1, argv + 1);
   const auto parsed = ParseKeysOptions(argc, argv);
   if (!parsed.options) return parsed.Print();
   const KeysOptions& options = *parsed.options;

@@ -42,6 +42,14 @@ std::string ReasonOf(const Error& error) {
   }
 }
 
+// timeoutSeconds also ends a WatchList within its initial state, and would end the next one there too. As after a
+// server's failure, the machine then asks for a list, whose pages have no common limit.
+Error InitialStateTimedOut(std::chrono::seconds timeout) {
+  Error error = Error::Transient(fmt::format("the initial state took more than {} s", timeout.count()));
+  error.http_status = 504;
+  return error;
+}
+
 }  // namespace
 
 struct Reflector::Impl {
@@ -131,6 +139,7 @@ struct Reflector::Impl {
       return CountRestart("silent");
     }
     if (!connection) return Failed(connection.error(), lasted);
+    if (initial && lasted >= timeout) return Failed(InitialStateTimedOut(timeout), lasted);
     if (decoder.InMidLine()) return Failed(Error::Transient("the watch stream ended within an event"), lasted);
     machine.OnStreamEnd(lasted, lasted >= timeout);
     CountRestart("end");

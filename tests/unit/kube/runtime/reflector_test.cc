@@ -224,6 +224,14 @@ TEST_F(ReflectorTest, FallsBackToPagedLists) {
   EXPECT_TRUE(synced);
 }
 
+TEST_F(ReflectorTest, AnInitialStateThatOutlastsTheWatchTimeoutIsListed) {
+  options.watch_timeout = seconds(10);
+  api.script = {{{Added("a", 3)}, {}, seconds(20)}, {{Page(30, {ObjectJson("a", 3), ObjectJson("b", 7)})}, {}, {}}};
+  Run();
+  EXPECT_EQ(sink.notes, (Notes{"Init", "InitApply a@3", "Init", "InitApply a@3", "InitApply b@7", "InitDone 30"}));
+  EXPECT_TRUE(clock.sleeps.empty());
+}
+
 // The answer is a stream that begins, and ends, with an error.
 TEST_F(ReflectorTest, AWatchListThatTheStorageCannotServeIsListed) {
   const std::string refused = ErrorLine(500, "InternalError");

@@ -55,6 +55,8 @@ http::ServiceReply VaultSystem::Health(const VaultRoute& route) const {
         if (!ready) body.Text("reason", state.error().message);
         body.Flag("standby", false);
         body.Flag("performance_standby", false);
+        body.Text("replication_performance_mode", "disabled");
+        body.Text("replication_dr_mode", "disabled");
         body.Number("server_time_utc",
                     std::chrono::floor<std::chrono::seconds>(clock_.Now()).time_since_epoch().count());
         body.Text("version", options_.version);

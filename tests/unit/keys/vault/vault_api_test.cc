@@ -189,6 +189,20 @@ TEST_F(VaultTest, DescribesItself) {
   EXPECT_EQ(Ask("GET", "/v1/sys/internal/ui/mounts/transit", "", {{"X-Vault-Token", "x"}}).status, 403);
 }
 
+// vaultrs 0.8 fails to decode an answer that lacks one of these.
+TEST_F(VaultTest, HealthHasTheMembersThatVaultrsRequires) {
+  for (const Status& state : {Status(), Status(Fail(Error::Transient("no HSM")))}) {
+    operations.ready = state;
+    Json body = Ask("GET", "/v1/sys/health").body;
+    for (const char* flag : {"initialized", "sealed", "standby", "performance_standby"})
+      EXPECT_TRUE(body[flag].is_boolean()) << flag;
+    for (const char* text : {"replication_performance_mode", "replication_dr_mode", "version"})
+      EXPECT_TRUE(body[text].is_string()) << text;
+    EXPECT_TRUE(body["server_time_utc"].is_number_integer());
+    EXPECT_FALSE(body.contains("errors")) << "it would report an API error instead of a sealed server";
+  }
+}
+
 TEST_F(VaultTest, WritesUsersTextAsText) {
   const Answer answer = Ask("PUT", "/v1/transit/encrypt/%22%3Cscript%3E%0d%0aX:%20y%ff", kHello);
   EXPECT_EQ(answer.status, 400);

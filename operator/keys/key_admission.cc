@@ -13,6 +13,7 @@ namespace {
 
 // Leaves time for the work within the five seconds in which every request is answered.
 constexpr std::chrono::seconds kMaxQueueWait{3};
+constexpr std::chrono::seconds kMaxReadTime{3};  // from the request's beginning
 // For each namespace while the ledger's volume is nearly full: the rest then lasts days, whoever filled it.
 constexpr std::int64_t kLowSpaceRate = 10, kLowSpaceBurst = 100;
 // Each revocation rewrites its pod's record, up to 100 kB, in etcd or on the volume.
@@ -29,11 +30,46 @@ const NamespaceLimit* FindLimit(const Region& region, const std::string& ns) {
 
 }  // namespace
 
+Status KeyService::CheckPod(RequestContext& context) {
+  const Session& session = *context.session;
+  const bool current = parts_.facts.PodsCurrent();  // first, since a relist may end after the snapshot
+  context.snapshot = parts_.facts.SnapshotFor(session, context.key);
+  auto refusal = EvaluateSession(session, context.caller, context.snapshot, options_.rules);
+  const bool may_lag = refusal && (refusal->reason == Reason::kPodGone || refusal->reason == Reason::kOtherAddress);
+  if (may_lag || !current) {
+    const auto address =
+        options_.rules.check_addresses ? std::optional<std::string_view>(context.caller.peer) : std::nullopt;
+    auto pod = reads_.FindPod(session, address, context.begun + kMaxReadTime);
+    if (!pod && refusal) return Fail(Refuse(context, {refusal->reason, std::move(pod).error()}));
+    if (!pod) {
+      failures_.Add();
+      return Fail(std::move(pod).error());
+    }
+    context.snapshot = parts_.facts.SnapshotFor(session, context.key, *std::move(pod));
+    refusal = EvaluateSession(session, context.caller, context.snapshot, options_.rules);
+  }
+  if (refusal) return Fail(Refuse(context, *std::move(refusal)));
+  return {};
+}
+
+Status KeyService::CheckUse(RequestContext& context, const std::vector<api::KeyOperation>& needs) {
+  const Session& session = *context.session;
+  auto refusal = EvaluateUse(session, context.key, needs, context.snapshot, options_.rules);
+  if (refusal && MayBeCacheLag(*refusal, context.snapshot)) {
+    auto confirmed = reads_.Confirm(session, context.key, context.snapshot, context.begun + kMaxReadTime);
+    // The ledger gets the caches' reason, and the client an answer that it may retry.
+    if (!confirmed) return Fail(Refuse(context, {refusal->reason, std::move(confirmed).error()}));
+    context.snapshot = *std::move(confirmed);
+    refusal = EvaluateUse(session, context.key, needs, context.snapshot, options_.rules);
+  }
+  if (refusal) return Fail(Refuse(context, *std::move(refusal)));
+  return {};
+}
+
 Status KeyService::Admit(RequestContext& context, const std::vector<api::KeyOperation>& needs, std::int64_t uses,
                          std::int64_t version) {
   if (Status known = Authenticate(context); !known) return known;
-  if (auto refusal = EvaluateUse(*context.session, context.key, needs, context.snapshot, options_.rules))
-    return Fail(Refuse(context, *std::move(refusal)));
+  if (Status allowed = CheckUse(context, needs); !allowed) return allowed;
   if (Status allowed = CheckRates(context, uses); !allowed) return allowed;
   return ChooseKey(context, version);
 }

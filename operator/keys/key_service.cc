@@ -26,7 +26,8 @@ constexpr std::string_view kRandom = "random";
 KeyService::KeyService(KeyServiceParts parts, KeyServiceOptions options)
     : parts_(parts),
       options_(std::move(options)),
-      logins_(parts.api, parts.facts, parts.clock,
+      reads_(parts.api, parts.facts, parts.clock),
+      logins_(parts.api, parts.facts, reads_, parts.clock,
               {options_.audience, options_.rules.check_addresses, options_.login_time}),
       hsm_calls_(parts.clock, {.per_key = kHsmCallsOfNamespace}),
       rotations_(parts.clock, {}),
@@ -52,6 +53,10 @@ KeyService::KeyService(KeyServiceParts parts, KeyServiceOptions options)
                                  "Requests that failed because the HSM, the ledger or the API server was unavailable.");
   const Gauge sessions = metrics.GetGauge("rempart_keys_sessions", "Sessions in this replica's cache.");
   metrics.OnCollect([sessions, &all = parts_.sessions] { sessions.Set(static_cast<double>(all.size())); });
+  const Gauge age = metrics.GetGauge("rempart_keys_pod_cache_age_seconds",
+                                     "Time since the cache of pods was last known to be current.");
+  metrics.OnCollect(
+      [age, &facts = parts_.facts] { age.Set(std::chrono::duration<double>(facts.PodCacheAge()).count()); });
 }
 
 void KeyService::Open(Ledger& ledger) { ledger_ = &ledger; }
@@ -74,7 +79,7 @@ Status KeyService::CheckReady() const {
     return Fail(Error::Transient("the key service is not ready: its HSM or its ledger is not open yet"));
   if (Status logins = parts_.sessions.CheckReady(); !logins) return logins;
   if (Status disk = ledger_.load()->CheckStalled(); !disk) return disk;
-  if (Status current = parts_.facts.Current(); !current) return current;
+  if (Status current = reads_.CheckReady(); !current) return current;
   return options_.knows_destructions();
 }
 
@@ -102,6 +107,7 @@ void KeyService::Tick(bool ending) {
     }
     probe_ = std::move(answer);
   }
+  if (!ending) reads_.Tick();
   // An unready replica gets no requests, so its failures alone would raise no alert.
   parts_.metrics.GetGauge("rempart_keys_ready", "1 if the HSM, the ledger and the API server are available")
       .Set(Ready() ? 1 : 0);
@@ -199,10 +205,7 @@ Status KeyService::Authenticate(RequestContext& context) {
                                                          : "the token is unknown or has expired: log in again";
     return Fail(Refuse(context, {Reason::kNoSession, Error::Denied(why)}));
   }
-  context.snapshot = parts_.facts.SnapshotFor(*context.session, context.key);
-  if (auto refusal = EvaluateSession(*context.session, context.caller, context.snapshot, options_.rules))
-    return Fail(Refuse(context, *std::move(refusal)));
-  return {};
+  return CheckPod(context);
 }
 
 Result<Session> KeyService::Login(const std::string& jwt, const std::string& role, const Caller& caller,
@@ -216,12 +219,18 @@ Result<Session> KeyService::Login(const std::string& jwt, const std::string& rol
   auto reviewed = logins_.Review(jwt, caller.peer, std::move(stop));
   if (!reviewed && reviewed.error().kind != ErrorKind::kDenied) return failed(reviewed.error());
   if (!reviewed) return Fail(Refuse(context, {ReasonOfLogin(reviewed.error()), reviewed.error()}));
-  reviewed->role = Printable(role, kMaxRole);
-  context.session = std::make_shared<const Session>(*reviewed);
-  context.snapshot = parts_.facts.SnapshotFor(*reviewed, "");
-  if (auto refusal = EvaluateSession(*reviewed, caller, context.snapshot, options_.rules))
+  Session& who = reviewed->session;
+  who.role = Printable(role, kMaxRole);
+  context.session = std::make_shared<const Session>(who);
+  context.snapshot = parts_.facts.SnapshotFor(who, "", reviewed->pod);
+  if (auto refusal = EvaluateSession(who, caller, context.snapshot, options_.rules)) {
+    if (refusal->reason == Reason::kOtherAddress) {
+      const auto holders = parts_.facts.PodsCurrent() ? parts_.facts.PodsAt(caller.peer) : std::vector<PodPtr>();
+      if (auto early = EvaluateUnreportedAddress(context.snapshot, caller.peer, holders)) refusal = std::move(early);
+    }
     return Fail(Refuse(context, *std::move(refusal)));
-  auto session = parts_.sessions.Open(*std::move(reviewed));
+  }
+  auto session = parts_.sessions.Open(std::move(who));
   if (!session && session.error().kind == ErrorKind::kDenied)
     return Fail(Refuse(context, {Reason::kLoginRefused, session.error()}));
   if (!session) return failed(session.error());

@@ -17,6 +17,7 @@
 
 #include "operator/keys/auth/access.h"
 #include "operator/keys/auth/cluster_facts.h"
+#include "operator/keys/auth/direct_reads.h"
 #include "operator/keys/auth/login_reviewer.h"
 #include "operator/keys/auth/sealed_sessions.h"
 #include "operator/keys/key_resolver.h"
@@ -59,7 +60,7 @@ struct KeyServiceOptions {
 };
 
 // Metrics: rempart_keys_uses_total{operation}, rempart_keys_refusals_total{reason}, rempart_keys_failures_total,
-// rempart_keys_operation_seconds{operation}, rempart_keys_sessions.
+// rempart_keys_operation_seconds{operation}, rempart_keys_sessions, rempart_keys_pod_cache_age_seconds.
 class KeyService final : public Operations {
  public:
   KeyService(KeyServiceParts parts, KeyServiceOptions options);
@@ -131,6 +132,8 @@ class KeyService final : public Operations {
 
   Status CheckReady() const;
   Status Authenticate(RequestContext& context);  // finds the session
+  Status CheckPod(RequestContext& context);
+  Status CheckUse(RequestContext& context, const std::vector<api::KeyOperation>& needs);
   // Checks that the caller may use the key, `uses` times. `version`: the highest that the request names.
   Status Admit(RequestContext& context, const std::vector<api::KeyOperation>& needs, std::int64_t uses,
                std::int64_t version = 0);
@@ -158,6 +161,7 @@ class KeyService final : public Operations {
   std::atomic<Ledger*> ledger_ = nullptr;
   std::atomic<bool> ledger_fails_ = false;
   RecordAggregator aggregator_;
+  DirectReads reads_;
   LoginReviewer logins_;
   RateLimiter rates_;
   FairQueue hsm_calls_, rotations_, lookups_;  // by namespace

@@ -2,10 +2,20 @@
 import json
 from pathlib import Path
 
-from framework.real_cluster import RealCluster
+from framework.node import POD_TIMEOUT
+from framework.real_cluster import RealCluster, is_ready
 from framework.tenant import Tenant
-from lib.api import Api
+from lib.api import Api, field
 from lib.chart import NAMESPACE
+
+# Retries as it starts, and prints each answer. The file appears once the service has said that the pod's address is not reported.
+ENCRYPT_THEN_SERVE = """
+    until answer=$(use-key encrypt payments '{"plaintext":"c2VjcmV0"}' 2>&1); do
+      echo "$answer"
+      [[ $answer != *podIPs* ]] || : >/dev/shm/unreported
+    done
+    echo "$answer"
+    exec app"""
 
 
 def test_only_allowed_pods_use_a_key(cluster: RealCluster, tenant: Tenant, ciphertext: str) -> None:
@@ -27,6 +37,29 @@ def test_job_uses_a_key_as_it_starts(api: Api, tenant: Tenant) -> None:
     tenant.deploy("pay", container=container, pod={"restartPolicy": "Never"}, job={}, keys=["payments"])
     (pod,) = tenant.pods("pay", fieldSelector="status.phase=Succeeded")
     assert "vault:v1:" in api.call("GET", api.path("Pod", f"{pod['metadata']['name']}/log", tenant.name))
+
+
+def test_pod_logs_in_from_the_address_of_a_new_sandbox(cluster: RealCluster, api: Api, tenant: Tenant) -> None:
+    tenant.create_key("payments", "web")
+    (before,) = tenant.deploy("web", container={"command": ["bash", "-c", ENCRYPT_THEN_SERVE]}, keys=["payments"])
+    name = before["metadata"]["name"]
+    selector = f'labels."io.kubernetes.pod.name"=={name},labels."io.cri-containerd.kind"==sandbox'
+    cluster.paris.ctr("tasks", "kill", "--signal", "KILL", cluster.paris.ctr("containers", "ls", "-q", selector).strip())
+
+    after = api.wait_for("Pod", name, lambda pod: field(pod, "status.containerStatuses.0.restartCount") and is_ready(pod), tenant.name,
+                         timeout=POD_TIMEOUT)
+    assert after["status"]["podIP"] != before["status"]["podIP"]
+    log = api.call("GET", api.path("Pod", f"{name}/log", tenant.name))
+    assert "vault:v1:" in log and "error: 403" not in log, log
+
+
+def test_login_before_the_kubelet_reports_an_address_can_be_retried(api: Api, tenant: Tenant) -> None:
+    """The hook delays the report, as the pull of another container's image does."""
+    tenant.create_key("payments", "web")
+    hook = {"exec": {"command": ["bash", "-c", "until [[ -e /dev/shm/unreported ]]; do sleep 0.1; done"]}}
+    (pod,) = tenant.deploy("web", container={"command": ["bash", "-c", ENCRYPT_THEN_SERVE], "lifecycle": {"postStart": hook}}, keys=["payments"])
+    log = api.call("GET", api.path("Pod", f"{pod['metadata']['name']}/log", tenant.name))
+    assert "error: 503" in log and "pulled the images" in log and "vault:v1:" in log and "error: 403" not in log, log
 
 
 def test_backup_restores_keys_after_the_volume_is_lost(cluster: RealCluster, api: Api, tenant: Tenant, ciphertext: str, work: Path) -> None:

@@ -15,6 +15,9 @@ namespace {
 
 using api::Say;
 
+// Vault's Go package tries three times and obeys Retry-After. With the wait of each login, that covers 22 s.
+constexpr std::chrono::seconds kRetryLoginAfter{5};
+
 Refusal Refuse(Reason reason, Error error) { return {reason, std::move(error)}; }
 
 std::string Named(const std::string& name) { return Printable(name, 64); }
@@ -120,6 +123,10 @@ bool HasAddress(const Pod& pod, std::string_view address) {
   return std::ranges::any_of(pod.addresses, [&](const std::string& own) { return SameAddress(own, address); });
 }
 
+bool RunsAt(const PodPtr& pod, const Session& session, std::optional<std::string_view> address) {
+  return pod && pod->meta.uid == session.pod_uid && !pod->node.empty() && (!address || HasAddress(*pod, *address));
+}
+
 std::string RegionOf(const api::TenantKey& key, const std::string& namespace_region) {
   return key.region.empty() ? namespace_region : key.region;
 }
@@ -192,6 +199,49 @@ std::optional<Refusal> EvaluateSession(const Session& session, const Caller& cal
                 Named(caller.peer), pod)));
   }
   return std::nullopt;
+}
+
+std::optional<Refusal> EvaluateUnreportedAddress(const AccessSnapshot& snapshot, const std::string& peer,
+                                                 const std::vector<PodPtr>& holders) {
+  const Pod& pod = *snapshot.pod;
+  // A holder on the pod's own node proves nothing: after a reboot, the node's pods may swap their addresses.
+  if (std::ranges::any_of(holders, [&](const PodPtr& holder) { return holder->node.get() != pod.node.get(); }))
+    return std::nullopt;
+  const std::string name = pod.meta.key.ToString();
+  Error error = Error::Transient(
+      pod.addresses.empty()
+          ? Say(snapshot.language,
+                "the pod {} has no IP address in status.podIPs yet: try again. The kubelet reports it only after it "
+                "has pulled the images of all the pod's containers, and their postStart hooks have returned. With an "
+                "init container, it is reported earlier",
+                "le pod {} n'a pas encore d'adresse IP dans status.podIPs : réessayez. Le kubelet ne la publie "
+                "qu'après avoir téléchargé (pull) les images de tous les conteneurs du pod, et attendu leurs hooks "
+                "postStart. Avec un conteneur d'initialisation, il la publie plus tôt",
+                name)
+          : Say(snapshot.language,
+                "the login comes from {}, which is not in status.podIPs of the pod {}: try again, since the kubelet "
+                "reports a new address only after the pod has restarted. If this lasts, the token is another pod's, "
+                "or the network hides pod addresses (SNAT)",
+                "la connexion vient de {}, qui n'est pas dans status.podIPs du pod {} : réessayez, car le kubelet ne "
+                "publie une nouvelle adresse qu'après le redémarrage du pod. Si cela dure, le jeton est celui d'un "
+                "autre pod, ou le réseau cache les adresses des pods (SNAT)",
+                Named(peer), name));
+  error.retry_after = kRetryLoginAfter;
+  return Refuse(Reason::kOtherAddress, std::move(error));
+}
+
+bool MayBeCacheLag(const Refusal& refusal, const AccessSnapshot& snapshot) {
+  switch (refusal.reason) {
+    case Reason::kNoSuchKey:
+    case Reason::kNoRegion:
+    case Reason::kNotAllowed:
+    case Reason::kWrongOperation:
+      return true;
+    case Reason::kNodeOutside:
+      return !snapshot.node;
+    default:
+      return false;
+  }
 }
 
 std::optional<Refusal> EvaluateUse(const Session& session, const std::string& name,

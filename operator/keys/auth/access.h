@@ -71,6 +71,13 @@ struct Rules {
 // Checks that the session's pod still exists, was not replaced, and has the caller's address.
 std::optional<Refusal> EvaluateSession(const Session& session, const Caller& caller, const AccessSnapshot& snapshot,
                                        const Rules& rules);
+// For a login from an address that the pod's status lacks. A container can start before the kubelet reports its
+// address, so the answer is kTransient. Returns nothing if the denial is final: one of `holders`, the pods that report
+// this address, runs on another node.
+std::optional<Refusal> EvaluateUnreportedAddress(const AccessSnapshot& snapshot, const std::string& peer,
+                                                 const std::vector<PodPtr>& holders);
+// Whether a change that the caches have not seen yet is a likely cause of this result of EvaluateUse.
+bool MayBeCacheLag(const Refusal& refusal, const AccessSnapshot& snapshot);
 // Checks that the session may use the key `name` for all of `needs`. To describe a key, `needs` is empty.
 std::optional<Refusal> EvaluateUse(const Session& session, const std::string& name,
                                    const std::vector<api::KeyOperation>& needs, const AccessSnapshot& snapshot,
@@ -92,5 +99,7 @@ bool SameAddress(std::string_view a, std::string_view b);
 // The same 16 bytes for each form of one address; "" if the text is no address.
 std::string AddressKey(std::string_view text);
 bool HasAddress(const Pod& pod, std::string_view address);
+// Whether `pod`, which may be null, is the session's, has a node, and has `address` if one is given.
+bool RunsAt(const PodPtr& pod, const Session& session, std::optional<std::string_view> address);
 
 }  // namespace rempart::keys

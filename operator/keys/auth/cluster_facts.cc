@@ -91,6 +91,7 @@ void ClusterFacts::Watch(kube::Api& api, Random& random, Metrics& metrics, std::
       watch_states_.push_back(
           {std::string(watched.resource.plural), watched.store, watched.decides ? freshness : nullptr});
     }
+    if (watched.store == &pods) pod_watch_ = freshness.get();
     auto reflector = std::make_shared<kube::Reflector>(*freshness, clock_, random, metrics, watched.resource,
                                                        *watched.store, options);
     threads.emplace_back([freshness, reflector, stop] { reflector->Run(stop); });
@@ -101,48 +102,66 @@ bool ClusterFacts::AwaitSynced(std::stop_token stop) {
   return std::ranges::all_of(All(), [&](const Watched& watched) { return watched.store->AwaitSynced(stop); });
 }
 
-Status ClusterFacts::Current() const {
+Status ClusterFacts::CheckWatches(const kube::StoreProgress* may_be_stale) const {
   const MonoTime now = clock_.Mono();
-  if (now.time_since_epoch().count() < current_until_) return {};
   const std::scoped_lock lock(watch_states_mutex_);
   if (watch_states_.empty()) return Fail(Error::Transient("the watches of the cluster have not started yet"));
   for (const WatchState& state : watch_states_) {
     if (!state.store->synced())
       return Fail(Error::Transient("the cache is not synced yet: waiting for the initial list of " + state.what));
-    if (!state.api || now - state.api->current_at() <= kMaxStaleness) continue;
+    if (!state.api || state.store == may_be_stale || now - state.api->current_at() <= kMaxStaleness) continue;
     return Fail(Error::Transient(
         fmt::format("the API server has not answered for more than {} ({}): requests cannot be authorized",
                     FormatDuration(kMaxStaleness), state.what)));
   }
-  current_until_ = (now + kCurrentCachedFor).time_since_epoch().count();
   return {};
 }
 
-const kube::Store<Controller>* ClusterFacts::StoreOf(OwnerKind kind) const {
+Status ClusterFacts::Current() const {
+  const MonoTime now = clock_.Mono();
+  if (now.time_since_epoch().count() < current_until_) return {};
+  Status current = CheckWatches(nullptr);
+  if (current) current_until_ = (now + kCurrentCachedFor).time_since_epoch().count();
+  return current;
+}
+
+Status ClusterFacts::CurrentExceptPods() const { return CheckWatches(&pods); }
+
+bool ClusterFacts::PodsCurrent() const {
+  const WatchFreshness* watch = pod_watch_;
+  return Current() && (watch == nullptr || !watch->catching_up());
+}
+
+Duration ClusterFacts::PodCacheAge() const {
+  const WatchFreshness* watch = pod_watch_;
+  return watch == nullptr ? Duration(0) : clock_.Mono() - watch->current_at();
+}
+
+std::pair<const kube::Resource*, const kube::Store<Controller>*> ClusterFacts::OwnersOf(OwnerKind kind) const {
   switch (kind) {
     case OwnerKind::kReplicaSet:
-      return &replica_sets;
+      return {&api::kReplicaSets, &replica_sets};
     case OwnerKind::kDeployment:
-      return &deployments;
+      return {&api::kDeployments, &deployments};
     case OwnerKind::kStatefulSet:
-      return &stateful_sets;
+      return {&api::kStatefulSets, &stateful_sets};
     case OwnerKind::kDaemonSet:
-      return &daemon_sets;
+      return {&api::kDaemonSets, &daemon_sets};
     case OwnerKind::kJob:
-      return &jobs;
+      return {&api::kJobs, &jobs};
     case OwnerKind::kCronJob:
-      return &cron_jobs;
+      return {&api::kCronJobs, &cron_jobs};
     case OwnerKind::kWorkload:
-      return &workloads;
+      return {&api::kWorkloads, &workloads};
     case OwnerKind::kNone:
     case OwnerKind::kOther:
       break;
   }
-  return nullptr;
+  return {};
 }
 
 ControllerPtr ClusterFacts::FindOwner(const Pod& pod, const Owner& owner) const {
-  const auto* store = StoreOf(owner.kind);
+  const auto* store = OwnersOf(owner.kind).second;
   if (store == nullptr) return nullptr;
   const kube::ObjectKey key{pod.meta.key.ns, owner.name};
   if (ControllerPtr live = store->Get(key); live && live->meta.uid == owner.uid) return live;
@@ -159,19 +178,23 @@ std::string ClusterFacts::WorkloadOfPod(const Pod& pod) const {
 
 std::string ClusterFacts::WorkloadOfSession(const Session& session, const Pod& pod) const {
   std::string workload = WorkloadOfPod(pod);
-  const bool owned = StoreOf(pod.owner.kind) != nullptr;
+  const bool owned = OwnersOf(pod.owner.kind).second != nullptr;
   if (workload.empty() && owned && pod.meta.deleting && pod.meta.uid == session.pod_uid) return session.workload;
   return workload;
 }
 
+std::vector<PodPtr> ClusterFacts::PodsAt(std::string_view address) const {
+  return pods.ByIndex(pods_by_address_, AddressKey(address));
+}
+
 std::string ClusterFacts::NamespaceOfAddress(std::string_view address) const {
-  const std::vector<PodPtr> found = pods.ByIndex(pods_by_address_, AddressKey(address));  // ordered by namespace
+  const std::vector<PodPtr> found = PodsAt(address);
   if (found.empty() || found.front()->meta.key.ns != found.back()->meta.key.ns) return {};
   return found.front()->meta.key.ns;
 }
 
 bool ClusterFacts::PodMayExist(const kube::ObjectKey& pod, const std::string& uid) const {
-  if (!Current()) return true;
+  if (!PodsCurrent()) return true;
   const PodPtr found = pods.Get(pod);
   return found && found->meta.uid == uid;
 }
@@ -189,9 +212,13 @@ void ClusterFacts::Sweep() {
 }
 
 AccessSnapshot ClusterFacts::SnapshotFor(const Session& session, const std::string& key) const {
+  return SnapshotFor(session, key, pods.Get({session.ns, session.pod}));
+}
+
+AccessSnapshot ClusterFacts::SnapshotFor(const Session& session, const std::string& key, PodPtr pod) const {
   AccessSnapshot snapshot;
   snapshot.now = clock_.Now();
-  snapshot.pod = pods.Get({session.ns, session.pod});
+  snapshot.pod = std::move(pod);
   if (!snapshot.pod || snapshot.pod->meta.uid != session.pod_uid || snapshot.pod->addresses.empty())
     snapshot.pod_may_lag = snapshot.now - session.created < kMaxStaleness && !deletions_.WasPodDeleted(session.pod_uid);
   if (snapshot.pod && !snapshot.pod->node.empty()) snapshot.node = nodes.Get({"", snapshot.pod->node});
@@ -212,13 +239,8 @@ std::string ClusterFacts::NamespaceRegion(const std::string& ns) const {
   return found ? found->region : std::string();
 }
 
-PodPtr ClusterFacts::AwaitPod(const kube::ObjectKey& pod, const std::string& uid, MonoTime deadline,
-                              std::stop_token stop, bool needs_address) {
-  const auto complete = [&](const PodPtr& found) {
-    return found && found->meta.uid == uid && !found->node.empty() && (!needs_address || !found->addresses.empty());
-  };
-  PodPtr found = pods.Get(pod);
-  if (complete(found)) return found;
+void ClusterFacts::AwaitPodChange(const kube::ObjectKey& pod, const PodPtr& known, MonoTime deadline,
+                                  std::stop_token stop) {
   ++awaiting_;
   {
     std::stop_callback wake(stop, [this] {
@@ -226,11 +248,10 @@ PodPtr ClusterFacts::AwaitPod(const kube::ObjectKey& pod, const std::string& uid
       pods_changed_.notify_all();
     });
     std::unique_lock lock(pods_mutex_);
-    while (!complete(found = pods.Get(pod)) && clock_.Mono() < deadline && !stop.stop_requested())
+    while (pods.Get(pod) == known && clock_.Mono() < deadline && !stop.stop_requested())
       clock_.WaitUntil(pods_changed_, lock, deadline);
   }
   --awaiting_;
-  return found && found->meta.uid == uid ? found : nullptr;
 }
 
 }  // namespace rempart::keys

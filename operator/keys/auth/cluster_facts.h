@@ -10,6 +10,7 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "operator/api/tenant_key.h"
@@ -53,13 +54,27 @@ class ClusterFacts {
 
   // Returns OK if the caches are current. The error (kTransient) names the cache that is not synced, or is stale.
   virtual Status Current() const;
+  // The same, but the cache of pods may be stale once it has synced. DirectReads stands in for it.
+  Status CurrentExceptPods() const;
+  // Whether the cache of pods may decide: it is current, and not behind after a slow relist.
+  bool PodsCurrent() const;
+  // The time since the cache of pods was last known to be current; zero before Watch.
+  Duration PodCacheAge() const;
 
   // Returns the cached state of the session's pod, and of the TenantKey `key` in its namespace.
   AccessSnapshot SnapshotFor(const Session& session, const std::string& key) const;
+  // The same for this pod, which may be null, instead of the cached one.
+  AccessSnapshot SnapshotFor(const Session& session, const std::string& key, PodPtr pod) const;
   // Owners that were deleted still count while the pod terminates, and for Deletions::kOwnerGrace otherwise.
   std::string WorkloadOfPod(const Pod& pod) const;
   // The same; for a terminating pod whose owners were deleted before this process started, the workload at login.
   std::string WorkloadOfSession(const Session& session, const Pod& pod) const;
+  // One step of WorkloadOfPod; null if the caches lack the owner.
+  ControllerPtr FindOwner(const Pod& pod, const Owner& owner) const;
+  // The resource and cache of a kind of owner; both null for kNone and kOther.
+  std::pair<const kube::Resource*, const kube::Store<Controller>*> OwnersOf(OwnerKind kind) const;
+  bool WasPodDeleted(const std::string& uid) const { return deletions_.WasPodDeleted(uid); }
+  std::vector<PodPtr> PodsAt(std::string_view address) const;  // ordered by namespace
   // The namespace of the pods that have this IP address; "" if there is none, or more than one.
   std::string NamespaceOfAddress(std::string_view address) const;
   // False only if the caches are current and do not have this pod.
@@ -70,10 +85,8 @@ class ClusterFacts {
   std::string NamespaceRegion(const std::string& ns) const;
   RegionPtr OwnRegion() const { return regions.Get({"", own_region_}); }
 
-  // Waits until the pod with that uid has a node and addresses, since the kubelet's report may arrive after the pod's
-  // first request. At `deadline`, returns the pod as it is, or null.
-  PodPtr AwaitPod(const kube::ObjectKey& pod, const std::string& uid, MonoTime deadline, std::stop_token stop,
-                  bool needs_address = true);
+  // Waits until the cache has something other than `known` under this name, at most until `deadline`.
+  void AwaitPodChange(const kube::ObjectKey& pod, const PodPtr& known, MonoTime deadline, std::stop_token stop);
 
  private:
   struct Watched {
@@ -82,8 +95,7 @@ class ClusterFacts {
     bool decides;  // access depends on it, so it must be current: see WatchFreshness
   };
   std::vector<Watched> All();
-  const kube::Store<Controller>* StoreOf(OwnerKind kind) const;
-  ControllerPtr FindOwner(const Pod& pod, const Owner& owner) const;
+  Status CheckWatches(const kube::StoreProgress* may_be_stale) const;
 
   const std::string own_region_;
   Clock& clock_;
@@ -96,7 +108,8 @@ class ClusterFacts {
   };
   mutable std::atomic<Duration::rep> current_until_ = 0;
   mutable std::mutex watch_states_mutex_;
-  std::vector<WatchState> watch_states_;  // guarded by watch_states_mutex_
+  std::vector<WatchState> watch_states_;                    // guarded by watch_states_mutex_
+  std::atomic<const WatchFreshness*> pod_watch_ = nullptr;  // owned by watch_states_
   std::mutex pods_mutex_;
   std::condition_variable_any pods_changed_;
   std::atomic<int> awaiting_ = 0;

@@ -10,8 +10,14 @@
 
 namespace rempart::keys {
 
-LoginReviewer::LoginReviewer(kube::Api& api, ClusterFacts& facts, Clock& clock, LoginOptions options)
-    : api_(api), facts_(facts), clock_(clock), options_(std::move(options)), reviews_(clock, options_.reviews) {}
+LoginReviewer::LoginReviewer(kube::Api& api, ClusterFacts& facts, DirectReads& reads, Clock& clock,
+                             LoginOptions options)
+    : api_(api),
+      facts_(facts),
+      reads_(reads),
+      clock_(clock),
+      options_(std::move(options)),
+      reviews_(clock, options_.reviews) {}
 
 // Anybody can write a token that names another tenant's pod, but cannot send it from that pod's address.
 std::string LoginReviewer::QueueKey(const std::string& jwt, const std::string& peer) const {
@@ -29,30 +35,39 @@ Result<Session> LoginReviewer::ReviewInTurn(const std::string& jwt, const std::s
   return ReviewToken(api_, jwt, options_.audience, timeout, std::move(stop));
 }
 
-Result<Session> LoginReviewer::Review(const std::string& jwt, const std::string& peer, std::stop_token stop) {
+// The kubelet's report may be late, and so may the watch. At `deadline`, returns the pod as it is, or null.
+Result<PodPtr> LoginReviewer::AwaitPod(const Session& session, const std::string& peer, MonoTime deadline,
+                                       const std::stop_token& stop) {
+  constexpr Duration kReadEvery = std::chrono::seconds(1);
+  const kube::ObjectKey key{session.ns, session.pod};
+  const auto address = options_.check_addresses ? std::optional<std::string_view>(peer) : std::nullopt;
+  std::optional<PodPtr> last;
+  for (;;) {
+    const PodPtr cached = facts_.pods.Get(key);
+    const auto found = reads_.FindPod(session, address, deadline);
+    if (found) last = *found;
+    if (found && RunsAt(*found, session, address)) return *found;
+    if (clock_.Mono() >= deadline || stop.stop_requested()) {
+      if (last) return *last;
+      return cached && facts_.PodsCurrent() ? Result<PodPtr>(cached) : found;
+    }
+    facts_.AwaitPodChange(key, cached, std::min(deadline, clock_.Mono() + kReadEvery), stop);
+  }
+}
+
+Result<ReviewedLogin> LoginReviewer::Review(const std::string& jwt, const std::string& peer, std::stop_token stop) {
   const MonoTime deadline = clock_.Mono() + options_.login_time;
   auto session = ReviewInTurn(jwt, peer, deadline, stop);
-  if (!session) return session;
-
-  // The API server knows the pod, but our watch or the kubelet's report may be late. No permit is held meanwhile.
-  const kube::ObjectKey key{session->ns, session->pod};
-  const PodPtr pod = facts_.AwaitPod(key, session->pod_uid, deadline, std::move(stop), options_.check_addresses);
-  if (!pod) {
-    return Fail(
-        Error::Transient(fmt::format("the pod {} is not known here yet, or has exited: try again", key.ToString())));
+  if (!session) return Fail(std::move(session).error());
+  auto pod = AwaitPod(*session, peer, deadline, stop);  // holds no permit
+  if (!pod) return Fail(std::move(pod).error());
+  if (!*pod || (*pod)->meta.uid != session->pod_uid) {
+    return Fail(Error::Transient(
+        fmt::format("the pod {}/{} is not known here yet, or has exited: try again", session->ns, session->pod)));
   }
-  if (options_.check_addresses && pod->addresses.empty()) {
-    // The kubelet runs postStart hooks within the pod's sync, and writes the status only afterwards.
-    return Fail(Error::Transient(fmt::format(
-        "the pod {} has no IP address in status.podIPs yet, so the login cannot be matched to it: try again. The "
-        "kubelet "
-        "reports the address only after the pod's postStart hooks have returned. To log in from such a hook, add an "
-        "init container to the pod, or let the hook retry in the background",
-        key.ToString())));
-  }
-  session->node = pod->node;
-  session->workload = facts_.WorkloadOfPod(*pod);
-  return session;
+  session->node = (*pod)->node;
+  session->workload = facts_.WorkloadOfPod(**pod);
+  return ReviewedLogin{*std::move(session), *std::move(pod)};
 }
 
 }  // namespace rempart::keys

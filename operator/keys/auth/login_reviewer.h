@@ -7,6 +7,7 @@
 #include <string>
 
 #include "operator/keys/auth/cluster_facts.h"
+#include "operator/keys/auth/direct_reads.h"
 #include "operator/keys/model/fair_queue.h"
 #include "operator/keys/model/operations.h"
 #include "src/base/clock.h"
@@ -22,23 +23,31 @@ struct LoginOptions {
   FairQueue::Limits reviews{.per_key = 4, .total = 32};  // TokenReviews in flight
 };
 
-// Owned by the key service. Thread-safe. `api`, `facts` and `clock` must outlive it.
+struct ReviewedLogin {
+  Session session;  // with account, pod, node, workload and expiry
+  PodPtr pod;       // never null; it may still lack the caller's address
+};
+
+// Owned by the key service. Thread-safe. The references must outlive it.
 class LoginReviewer {
  public:
-  LoginReviewer(kube::Api& api, ClusterFacts& facts, Clock& clock, LoginOptions options);
+  LoginReviewer(kube::Api& api, ClusterFacts& facts, DirectReads& reads, Clock& clock, LoginOptions options);
 
-  // The session with account, pod, node, workload and expiry. The caller sets `role`, calls EvaluateSession, and opens
-  // it. Errors: kDenied (see ReasonOfLogin), kTransient (the API server is unavailable, or the pod or its address is
-  // not reported yet; with http_status 429 if this caller has too many logins waiting).
-  Result<Session> Review(const std::string& jwt, const std::string& peer, std::stop_token stop);
+  // The caller sets `role`, calls EvaluateSession, and opens the session. Errors: kDenied (see ReasonOfLogin),
+  // kTransient (the API server is unavailable, or the pod is not known; with http_status 429 if this caller has too
+  // many logins waiting).
+  Result<ReviewedLogin> Review(const std::string& jwt, const std::string& peer, std::stop_token stop);
 
  private:
   std::string QueueKey(const std::string& jwt, const std::string& peer) const;
   Result<Session> ReviewInTurn(const std::string& jwt, const std::string& peer, MonoTime deadline,
                                std::stop_token stop);
+  Result<PodPtr> AwaitPod(const Session& session, const std::string& peer, MonoTime deadline,
+                          const std::stop_token& stop);
 
   kube::Api& api_;
   ClusterFacts& facts_;
+  DirectReads& reads_;
   Clock& clock_;
   const LoginOptions options_;
   FairQueue reviews_;

@@ -26,29 +26,40 @@ class WatchFreshness final : public kube::Api {
 
   // A list starts a resync, which the store has yet to apply. A request that only checks the revision does not.
   Result<kube::Reply> Do(const Call& call, std::stop_token stop) override {
-    if (!kube::IsLook(call.target)) synced_ = false;
+    if (!kube::IsLook(call.target)) BeginResync();
     return api_.Do(call, std::move(stop));
   }
   Status Stream(const std::string& target, std::chrono::milliseconds idle, const http::Client::Sink& sink,
                 std::stop_token stop) override {
-    if (target.find("sendInitialEvents=true") != std::string::npos) synced_ = false;
+    if (target.find("sendInitialEvents=true") != std::string::npos) BeginResync();
     bool taken = true;
     const auto watched = [&](std::string_view piece) { return taken = sink(piece); };
     Status ended = api_.Stream(target, idle, watched, std::move(stop));
-    if (ended && taken && synced_) MarkCurrent();
+    if (ended && taken && synced_) {
+      MarkCurrent();
+      catching_up_ = false;
+    }
     return ended;
   }
 
   // Call it from kube::StoreProgress::Subscribe. The cache is current if a resync has ended, or `seen` has advanced.
   void Taken(std::uint64_t seen) {
     const bool more = seen_.exchange(seen) < seen;
-    if (!synced_.exchange(true) || more) MarkCurrent();
+    const bool resynced = !synced_.exchange(true);
+    if (resynced) catching_up_ = clock_.Mono() - resync_began_ > kWatchTimeout;
+    if (resynced || more) MarkCurrent();
   }
 
   // Returns when the cache was last known to be current; at first, the time of construction.
   MonoTime current_at() const { return MonoTime(Duration(current_at_.load(std::memory_order_acquire))); }
 
+  // A list shows the state at its beginning. After a slow one, this is true until a watch has ended cleanly.
+  bool catching_up() const { return catching_up_; }
+
  private:
+  void BeginResync() {
+    if (synced_.exchange(false)) resync_began_ = clock_.Mono();
+  }
   void MarkCurrent() { current_at_.store(clock_.Mono().time_since_epoch().count(), std::memory_order_release); }
 
   kube::Api& api_;
@@ -56,6 +67,8 @@ class WatchFreshness final : public kube::Api {
   std::atomic<Duration::rep> current_at_ = 0;
   std::atomic<std::uint64_t> seen_ = 0;
   std::atomic<bool> synced_ = false;  // the store has applied the latest resync
+  std::atomic<bool> catching_up_ = false;
+  MonoTime resync_began_ = clock_.Mono();  // used only by the reflector's thread
 };
 
 }  // namespace rempart::keys

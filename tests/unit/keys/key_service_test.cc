@@ -27,6 +27,7 @@ using test::MakeSigningKey;
 struct Reviews final : test::FakeTenantKeys {
   Result<kube::Reply> Do(const Call& call, std::stop_token stop) override {
     if (error) return Fail(*error);
+    if (call.doing.starts_with("list ")) return SameAsCache(call.target);
     if (call.method != "POST") return FakeTenantKeys::Do(call, stop);
     const std::string token = Json::parse(call.body)["spec"]["token"];
     const std::string name = token.substr(0, token.find('.'));
@@ -43,12 +44,19 @@ struct Reviews final : test::FakeTenantKeys {
                                {"authentication.kubernetes.io/pod-uid", {"uid-of-" + pod}}}}}}}}};
     return kube::Reply{201, answer.dump(), {}};
   }
+  // Answers DirectReads with the cache's own revision, so that the cache decides.
+  Result<kube::Reply> SameAsCache(const std::string& target) const {
+    const std::uint64_t seen = target.contains("/pods?") ? facts->pods.seen() : facts->keys.seen();
+    return kube::Reply{200, R"({"items":[],"metadata":{"resourceVersion":")" + std::to_string(seen) + "\"}}", {}};
+  }
   std::optional<Error> error;
+  const ClusterFacts* facts = nullptr;
 };
 
 class KeyServiceTest : public ::testing::Test {
  protected:
   KeyServiceTest() {
+    api_.facts = &facts_;
     facts_.nodes.Put(MakeNode());
     facts_.pods.Put(MakePod());
     revocations_->Run({});
@@ -69,6 +77,15 @@ class KeyServiceTest : public ::testing::Test {
     EXPECT_TRUE(session) << session.error().message;
     ledger_.Take();
     return {session ? session->token : "", from, "r1", ""};
+  }
+  // A login of acme/web-1 that waits in vain for its address.
+  Error LogInFrom(const std::string& address) {
+    const std::jthread later([this] {
+      clock_.AwaitWaiters(1);
+      clock_.Advance(seconds(4));
+    });
+    const auto session = service_.Login(JwtOf("acme", "web-1"), "", {"", address}, {});
+    return session ? Error::Internal("it logged in") : session.error();
   }
   // "refusal encrypt NodeOutside"
   std::vector<std::string> Ledger() {
@@ -345,8 +362,39 @@ TEST_F(KeyServiceTest, WhoIsUnknownIsRecordedBeforeHisBodyIsRead) {
   EXPECT_EQ(Ledger(), (Lines{"refusal encrypt NoSession", "refusal lookup NoSession"}));
 }
 
+TEST_F(KeyServiceTest, ALoginFromAnUnreportedAddressIsRecordedAndMayBeRetried) {
+  Pod neighbour = MakePod("neighbour");
+  neighbour.addresses = {"10.0.0.8"};
+  facts_.pods.Put(neighbour);
+  for (const char* address : {"10.0.0.99", "10.0.0.8"}) {
+    const Error error = LogInFrom(address);
+    EXPECT_EQ(error.kind, ErrorKind::kTransient) << error.message;
+    EXPECT_EQ(error.retry_after, seconds(5));
+    EXPECT_EQ(Ledger(), Lines{"refusal login OtherAddress"});
+  }
+  Pod starting = MakePod();
+  starting.addresses.clear();
+  facts_.pods.Put(starting);
+  const Error error = LogInFrom("10.0.0.7");
+  EXPECT_EQ(error.kind, ErrorKind::kTransient);
+  EXPECT_TRUE(error.message.contains("pulled") && error.message.contains("postStart")) << error.message;
+  EXPECT_EQ(Ledger(), Lines{"refusal login OtherAddress"});
+}
+
+TEST_F(KeyServiceTest, ADenialThatCannotBeConfirmedIsRecordedAndMayBeRetried) {
+  const Caller pod = LogIn();
+  api_.error = Error::Denied("forbidden");
+  EXPECT_EQ(service_.Encrypt(pod, "unknown", {{"x"}}).error().kind, ErrorKind::kTransient);
+  EXPECT_TRUE(service_.Encrypt(pod, "payments", {{"x"}}));
+  EXPECT_EQ(Ledger(), (Lines{"refusal encrypt NoSuchKey", "use encrypt v1"}));
+}
+
 TEST_F(KeyServiceTest, LoginsFromElsewhereAreRefused) {
-  EXPECT_EQ(service_.Login(JwtOf("acme", "web-1"), "", {"", "10.0.0.99"}, {}).error().kind, ErrorKind::kDenied);
+  Pod thief = MakePod("thief", "beta");
+  thief.node = "fr-par-2";
+  thief.addresses = {"10.0.0.99"};
+  facts_.pods.Put(thief);
+  EXPECT_EQ(LogInFrom("10.0.0.99").kind, ErrorKind::kDenied);
   EXPECT_EQ(Ledger(), Lines{"refusal login OtherAddress"});
   EXPECT_EQ(service_.Login("", "", {"", "10.0.0.7"}, {}).error().kind, ErrorKind::kDenied);
   EXPECT_EQ(Ledger(), Lines{"refusal login LoginRefused"});

@@ -12,6 +12,7 @@
 #include "src/base/json.h"
 #include "src/crypto/base64.h"
 #include "tests/support/keys/fakes.h"
+#include "tests/unit/keys/key_replica.h"
 
 namespace rempart::keys::login_reviewer_test {
 namespace {
@@ -29,6 +30,7 @@ std::string JwtOf(const std::string& ns, const std::string& pod, const std::stri
 class Reviews final : public kube::Api {
  public:
   Result<kube::Reply> Do(const Call& call, std::stop_token) override {
+    if (call.method == "GET") return Fail(Error::Transient("only the cache has pods"));
     const auto token = Json::parse(call.body)["spec"]["token"].get<std::string>();
     if (token.ends_with(".slow")) {
       std::unique_lock lock(mutex_);
@@ -63,29 +65,31 @@ class LoginReviewerTest : public ::testing::Test {
     young_.addresses.clear();
     facts_.pods.Put(young_);
   }
-  std::vector<std::future<Result<Session>>> Begin(std::size_t count, const std::string& jwt, const std::string& peer) {
-    std::vector<std::future<Result<Session>>> logins(count);
+  std::vector<std::future<Result<ReviewedLogin>>> Begin(std::size_t count, const std::string& jwt,
+                                                        const std::string& peer) {
+    std::vector<std::future<Result<ReviewedLogin>>> logins(count);
     for (auto& login : logins)
       login = std::async(std::launch::async, [this, jwt, peer] { return reviewer_.Review(jwt, peer, {}); });
     return logins;
   }
   SimClock clock_;
   Reviews api_;
-  ClusterFacts facts_{"france", clock_};
-  LoginReviewer reviewer_{api_, facts_, clock_, {}};
+  test::KnownFacts facts_{"france", clock_};
+  DirectReads reads_{api_, facts_, clock_};
+  LoginReviewer reviewer_{api_, facts_, reads_, clock_, {}};
   Pod young_ = test::MakePod("young");
 };
 
 TEST_F(LoginReviewerTest, LoginsThatWaitForTheirPodBlockNobody) {
   auto logins = Begin(40, JwtOf("acme", "young"), "10.0.0.9");
   clock_.AwaitWaiters(40);
-  EXPECT_EQ(reviewer_.Review(JwtOf("other", "app"), "10.0.0.7", {}).value().node, "fr-par-1");
+  EXPECT_EQ(reviewer_.Review(JwtOf("other", "app"), "10.0.0.7", {}).value().session.node, "fr-par-1");
 
   facts_.workloads.Put({test::MetaOf("acme", "web", "w"), {}});
   young_.owner = {OwnerKind::kWorkload, "web", "w"};
   young_.addresses = {"10.0.0.9"};
   facts_.pods.Put(young_);
-  for (auto& login : logins) EXPECT_EQ(login.get().value().workload, "web");
+  for (auto& login : logins) EXPECT_EQ(login.get().value().session.workload, "web");
 }
 
 TEST_F(LoginReviewerTest, NamingAnotherTenantsPodDoesNotFillItsQueue) {
@@ -94,25 +98,27 @@ TEST_F(LoginReviewerTest, NamingAnotherTenantsPodDoesNotFillItsQueue) {
   EXPECT_TRUE(reviewer_.Review(JwtOf("other", "app"), "10.0.0.7", {}));
   clock_.Advance(std::chrono::seconds(2));
   api_.Release();
+  Pod moved = test::MakePod("app", "other");
+  moved.addresses = {"10.0.0.9"};
+  facts_.pods.Put(moved);  // ends the wait of those that were reviewed
   for (auto& login : logins) {
     const auto session = login.get();
     EXPECT_TRUE(session || session.error().http_status == 429);
   }
 }
 
-TEST_F(LoginReviewerTest, SaysWhyAPostStartHookCannotLogIn) {
-  auto logins = Begin(1, JwtOf("acme", "young"), "10.0.0.9");
+TEST_F(LoginReviewerTest, WaitsWhileThePodHasItsOldAddress) {
+  auto logins = Begin(1, JwtOf("other", "app"), "10.0.0.9");
   clock_.AwaitWaiters(1);
-  clock_.Advance(std::chrono::seconds(4));
-  const auto session = logins[0].get();
-  ASSERT_FALSE(session);
-  EXPECT_EQ(session.error().kind, ErrorKind::kTransient);
-  EXPECT_NE(session.error().message.find("postStart"), std::string::npos) << session.error().message;
+  Pod restarted = test::MakePod("app", "other");
+  restarted.addresses = {"10.0.0.9"};
+  facts_.pods.Put(restarted);
+  EXPECT_TRUE(HasAddress(*logins[0].get().value().pod, "10.0.0.9"));
 }
 
 TEST_F(LoginReviewerTest, DoesNotWaitForAnAddressThatIsNotChecked) {
-  LoginReviewer reviewer(api_, facts_, clock_, {.check_addresses = false});
-  EXPECT_EQ(reviewer.Review(JwtOf("acme", "young"), "10.0.0.9", {}).value().pod, "young");
+  LoginReviewer reviewer(api_, facts_, reads_, clock_, {.check_addresses = false});
+  EXPECT_EQ(reviewer.Review(JwtOf("acme", "young"), "10.0.0.9", {}).value().session.pod, "young");
 }
 
 }  // namespace

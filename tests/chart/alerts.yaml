@@ -30,6 +30,7 @@ healthy:
   keys-0 rempart_keys_failures_total: 4x90
   keys-0 rempart_keys_operation_seconds_count{operation="encrypt"}: 9x90
   keys-0 rempart_keys_ready: 1x90
+  keys-0 rempart_keys_pod_cache_age_seconds: 12x90
   keys-0 rempart_keys_destructions{phase="Scheduled"}: 0+0x90
   keys-0 rempart_ledger_records: 100+100x90
   keys-0 rempart_ledger_signed_records: 0+100x90
@@ -263,6 +264,9 @@ alerts:
     - keys-1 rempart_keys_at_risk{cause="hsm"}: 1x90
     quiet:
     - keys-0 rempart_keys_at_risk{cause="archive"}: 1x5 0x70
+  RempartKeyPodCacheStale:
+    fires: [{keys-0 rempart_keys_pod_cache_age_seconds: 12+60x90}]
+    quiet: [{keys-0 rempart_keys_pod_cache_age_seconds: 12+60x5 12x70}]
   RempartKeyDestructionScheduled:
     fires:
     - keys-0 rempart_keys_destructions{phase="Scheduled"}: 1x90

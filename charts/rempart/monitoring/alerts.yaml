@@ -209,6 +209,12 @@ keys:
   severity: warning
   summary: Something will stop the key service later.
   description: "{{ $labels.pod }} has a problem with its {{ $labels.cause }}. `kubectl rempart status` names it."
+- alert: RempartKeyPodCacheStale
+  expr: max by (pod) (rempart_keys_pod_cache_age_seconds{<keys>}) > 30 and max by (pod) (rempart_keys_ready{<keys>}) == 1
+  for: 15m
+  severity: warning
+  summary: The key service cannot watch pods.
+  description: "{{ $labels.pod }} reads each calling pod from the API server, which is slower."
 - alert: RempartKeyDestructionScheduled
   expr: max(rempart_keys_destructions{<keys>, phase="Scheduled"}) > 0
   for: 5m

@@ -10,14 +10,15 @@ target_compile_definitions(test_checkout PRIVATE REMPART_SOURCE_DIR="${CMAKE_SOU
 # An HSM of a test's own, and a PKCS#11 module that fails as it is told.
 add_library(test_hsm STATIC support/soft_hsm.cc)
 target_link_libraries(test_hsm PUBLIC rempart_pkcs11 test_checkout)
-add_library(faulty_hsm MODULE support/faulty_hsm.cc)
+add_library(faulty_hsm MODULE support/faulty_hsm.cc support/faulty_hsm_limits.cc)
+target_include_directories(faulty_hsm PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(faulty_hsm PRIVATE pkcs11_header ${CMAKE_DL_LIBS})
 set_target_properties(faulty_hsm PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 add_dependencies(test_hsm faulty_hsm)
 
 function(test_library name dir)
   file(GLOB sources CONFIGURE_DEPENDS ${dir}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "/(checkout|soft_hsm|faulty_hsm)\\.cc$")
+  list(FILTER sources EXCLUDE REGEX "/(checkout|soft_hsm|faulty_hsm|faulty_hsm_limits)\\.cc$")
   add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PUBLIC ${ARGN} test_checkout GTest::gmock)
   compile_together(${name})

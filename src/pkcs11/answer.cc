@@ -117,11 +117,12 @@ Standing StandingOf(CK_RV value) {
     case CKR_KEY_TYPE_INCONSISTENT:
     case CKR_MECHANISM_INVALID:
     case CKR_MECHANISM_PARAM_INVALID:
-    case CKR_SESSION_COUNT:
     case CKR_TEMPLATE_INCOMPLETE:
     case CKR_TEMPLATE_INCONSISTENT:
     case CKR_TOKEN_WRITE_PROTECTED:
       return Standing::kSound;
+    case CKR_SESSION_COUNT:
+      return Standing::kBusy;
     default:
       return Standing::kOdd;
   }
@@ -133,7 +134,6 @@ bool IsPinRefused(CK_RV value) {
     case CKR_PIN_INVALID:
     case CKR_PIN_LEN_RANGE:
     case CKR_PIN_EXPIRED:
-    case CKR_PIN_LOCKED:
     case CKR_USER_PIN_NOT_INITIALIZED:
       return true;
     default:
@@ -144,6 +144,14 @@ bool IsPinRefused(CK_RV value) {
 std::unexpected<Failure> Refused(std::string_view function, CK_RV value) {
   return std::unexpected(Failure{Error::Transient(fmt::format("the HSM's {} returned {}", function, Name(value))),
                                  StandingOf(value), value});
+}
+
+std::unexpected<Failure> RefusedStorage(std::string_view function, CK_RV value) {
+  if (value != CKR_DEVICE_MEMORY) return Refused(function, value);
+  Error error =
+      Error::Transient(fmt::format("the HSM is full ({} returned {}): {}", function, Name(value), kHowToFreeRoom));
+  error.reason = kHsmFull;
+  return std::unexpected(Failure{std::move(error), Standing::kSound, value});
 }
 
 std::unexpected<Failure> RefusedMechanism(std::string_view function, CK_RV value, std::string_view what) {

@@ -17,6 +17,7 @@ enum class Standing {
   kSound,  // it is valid: the HSM rejected only this call
   kOdd,    // unknown: the self-test key is tried to find out
   kLost,   // only C_Finalize and C_Initialize bring it back
+  kBusy,   // it is valid, but the HSM opens no further session
 };
 
 struct Failure {
@@ -34,6 +35,10 @@ bool IsPinRefused(CK_RV value);
 
 // The module's function `function` returned `value`: kTransient, unless the caller knows better.
 std::unexpected<Failure> Refused(std::string_view function, CK_RV value);
+// The same for a function that stores something, with the reason kHsmFull where `value` says so.
+std::unexpected<Failure> RefusedStorage(std::string_view function, CK_RV value);
+inline constexpr std::string_view kHowToFreeRoom =
+    "destroy keys that are no longer needed, or give the token more room";
 // The same, but kInvalid with the reason kUnsupported where `value` says that the HSM lacks `what`.
 std::unexpected<Failure> RefusedMechanism(std::string_view function, CK_RV value, std::string_view what);
 // Wraps an error of our own, after which the login is still valid.

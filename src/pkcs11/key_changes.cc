@@ -10,14 +10,15 @@
 namespace rempart::pkcs11 {
 namespace {
 
-constexpr std::size_t kMaxObjectsOfLabel = 1024;
+std::unexpected<Failure> NeedsNewLogin(std::string why) {
+  return std::unexpected(Failure{Error::Transient(std::move(why)), Standing::kLost});
+}
 
-Answer<void> SetLabel(const Session& session, CK_OBJECT_HANDLE object, const std::string& label) {
-  Template change;
-  change.Add(CKA_LABEL, label);
-  const CK_RV value = session.module->C_SetAttributeValue(session.handle, object, change.data(), change.size());
-  if (value != CKR_OK) return Refused("C_SetAttributeValue", value);
-  return {};
+// `before` and `after` are sorted.
+bool AreFilesGone(const KeyPair& pair, const std::vector<std::string>& before, const std::vector<std::string>& after) {
+  const int objects = (pair.secret != CK_INVALID_HANDLE ? 1 : 0) + (pair.open != CK_INVALID_HANDLE ? 1 : 0);
+  const auto is_gone = [&](const std::string& name) { return !std::ranges::binary_search(after, name); };
+  return before.empty() || std::ranges::count_if(before, is_gone) >= objects;
 }
 
 }  // namespace
@@ -29,16 +30,35 @@ Answer<void> KeyTable::Make(Lane& lane, const std::string& label, KeyType type) 
   if (kind == ErrorKind::kConflict || kind == ErrorKind::kInvalid)
     return Decline(Error::Conflict("the HSM has a key '" + Printable(label, 200) + "' already"));
   if (kind != ErrorKind::kNotFound) return std::unexpected(there.error());
+  return CreateAndRelabel(lane, label, type);
+}
+
+Answer<void> KeyTable::CreateAndRelabel(Lane& lane, const std::string& label, KeyType type) {
   const auto random = lane.NewIv();
   if (!random) return std::unexpected(random.error());
   const std::string staged = std::string(kStagedPrefix) + ToHex(*random);
   if (auto created = Create(lane, staged, type); !created) return created;
-  return Relabel(lane, staged, label);
+  auto renamed = Relabel(lane, staged, label);
+  if (renamed || renamed.error().standing != Standing::kSound) return renamed;
+  // Else each retry would leave a key behind, until the HSM is full.
+  const auto s = lane.session();
+  if (const auto pair = s ? Locate(*s, staged) : std::unexpected(s.error())) DestroyPair(*s, *pair);
+  return renamed;
+}
+
+bool KeyTable::HasRoom(Lane& lane) {
+  const std::unique_lock changing(changing_, std::try_to_lock);
+  const auto s = lane.session();
+  if (!changing || !s) return false;
+  const auto made = MakeKey(*s, std::string(kStagedPrefix) + "room", KeyType::kEcP256, true);
+  if (made) DestroyPair(*s, *made);
+  return made.has_value();
 }
 
 Answer<void> KeyTable::Stage(Lane& lane, const std::string& label, KeyType type) {
   const std::scoped_lock changing(changing_);
-  return Create(lane, label, type);
+  // Only a rename finds out how the HSM stores a long label.
+  return label.size() > kShortLabelBytes ? CreateAndRelabel(lane, label, type) : Create(lane, label, type);
 }
 
 // changing_ is not held during the generation, or the first use of any key would wait for it. A search in SoftHSM must
@@ -77,24 +97,63 @@ Answer<void> KeyTable::Destroy(Lane& lane, const std::string& label) {
   const std::scoped_lock changing(changing_);
   const auto s = lane.session();
   if (!s) return std::unexpected(s.error());
-  const auto pair = Locate(*s, label);
-  const ErrorKind why_not = pair ? ErrorKind::kInternal : pair.error().error.kind;
-  if (!pair && why_not != ErrorKind::kNotFound && why_not != ErrorKind::kConflict) return std::unexpected(pair.error());
+  const auto before = RemovableObjectFiles(lane.login().folder());
+  if (!before) {
+    may_hide_files_ = true;
+    return Decline(before.error());
+  }
+  if (may_hide_files_) return NeedsNewLogin("SoftHSM must read its files again before it destroys a key");
+  const auto found = Locate(*s, label);
+  const ErrorKind why_not = found ? ErrorKind::kInternal : found.error().error.kind;
+  if (!found && why_not != ErrorKind::kNotFound && why_not != ErrorKind::kConflict)
+    return std::unexpected(found.error());
+  const KeyPair pair = found.value_or(KeyPair{});
+  if (auto destroyed = DestroyLabel(lane, label, pair); !destroyed) return destroyed;
+  const auto after = RemovableObjectFiles(lane.login().folder());
+  if (!after || !AreFilesGone(pair, *before, *after)) {
+    may_hide_files_ = true;
+    return NeedsNewLogin("SoftHSM did not remove the file of the key '" + Printable(label, 200) + "'");
+  }
+  if (why_not == ErrorKind::kNotFound) return std::unexpected(found.error());
+  return {};
+}
+
+Answer<void> KeyTable::DestroyLabel(Lane& lane, const std::string& label, const KeyPair& pair) {
+  const auto search = [&]() -> Answer<std::vector<CK_OBJECT_HANDLE>> {
+    const auto s = lane.session();
+    if (!s) return std::unexpected(s.error());
+    // Not only token objects: copies in memory have the label too. So has a public key that a crash left behind.
+    return Search(*s, label, false);
+  };
   Forget(label);
-  // Not only token objects: copies in memory have the label too. So has a public key that a crash left behind.
-  Template labelled;
-  labelled.Add(CKA_LABEL, label);
-  auto objects = FindObjects(*s, std::move(labelled), kMaxObjectsOfLabel);
+  auto objects = search();
   if (!objects) return std::unexpected(objects.error());
-  if (pair && pair->open != CK_INVALID_HANDLE && std::ranges::count(*objects, pair->open) == 0)
-    objects->push_back(pair->open);
-  for (const CK_OBJECT_HANDLE object : *objects) {
-    if (const CK_RV value = s->module->C_DestroyObject(s->handle, object); value != CKR_OK)
-      return Refused("C_DestroyObject", value);
+  if (pair.open != CK_INVALID_HANDLE && std::ranges::count(*objects, pair.open) == 0) objects->push_back(pair.open);
+  if (auto destroyed = DestroyObjects(lane, *objects); !destroyed) return destroyed;
+  lane.CloseSession();  // a module may hide a key only from the session that destroyed it
+  objects = search();
+  if (!objects) return std::unexpected(objects.error());
+  if (objects->empty()) return {};
+  return Decline(Error::Transient("the HSM still has the key '" + Printable(label, 200) +
+                                  "', although C_DestroyObject reported success"));
+}
+
+Answer<void> KeyTable::DestroyObjects(Lane& lane, const std::vector<CK_OBJECT_HANDLE>& objects) {
+  const auto s = lane.session();
+  if (!s) return std::unexpected(s.error());
+  for (const CK_OBJECT_HANDLE object : objects) {
+    const CK_RV value = s->module->C_DestroyObject(s->handle, object);
+    if (value == CKR_OK) continue;
+    auto refused = Refused("C_DestroyObject", value);
+    // SoftHSM drops the object from its memory first, and returns this if it then cannot remove the file.
+    if (value == CKR_FUNCTION_FAILED && lane.login().is_soft_hsm()) {
+      may_hide_files_ = true;
+      refused.error().standing = Standing::kLost;
+    }
+    return refused;
   }
   // Also if nothing was found: a process that was killed may have removed it.
   if (Status synced = sync_.SyncRemovals(); !synced) return Decline(std::move(synced).error());
-  if (why_not == ErrorKind::kNotFound) return std::unexpected(pair.error());
   return {};
 }
 
@@ -108,18 +167,13 @@ Answer<void> KeyTable::Create(Lane& lane, const std::string& label, KeyType type
   return {};
 }
 
-// The private key comes last: under its new label, its public key is whole and on disk.
 Answer<void> KeyTable::Relabel(Lane& lane, const std::string& from, const std::string& to) {
   const auto s = lane.session();
   if (!s) return std::unexpected(s.error());
   const auto pair = Locate(*s, from);
   if (!pair) return std::unexpected(pair.error());
   Forget(from);
-  for (const CK_OBJECT_HANDLE object : {pair->open, pair->secret}) {
-    if (object == CK_INVALID_HANDLE) continue;
-    if (auto set = SetLabel(*s, object, to); !set) return set;
-    if (Status synced = sync_.Sync(); !synced) return Decline(std::move(synced).error());
-  }
+  if (auto stored = StoreLabel(*s, *pair, to); !stored) return stored;
   const std::scoped_lock lock(mutex_);
   listed_[to] = *pair;
   return {};

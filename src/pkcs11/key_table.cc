@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "src/base/log.h"
 #include "src/base/printable.h"
 #include "src/pkcs11/operations.h"
 
@@ -25,7 +26,11 @@ Template OnToken() {
   return wanted;
 }
 
-bool IsKey(const std::string& kind) { return ToNumber(kind) == CKO_SECRET_KEY || ToNumber(kind) == CKO_PRIVATE_KEY; }
+bool IsKey(CK_OBJECT_CLASS kind) { return kind == CKO_SECRET_KEY || kind == CKO_PRIVATE_KEY; }
+
+bool IsStoredFormOf(const std::string& stored, const std::string& label) {
+  return stored == label || (label.size() > kShortLabelBytes && stored == Shorten(label).label);
+}
 
 // `listed` is the public key with that label, if one is known.
 Answer<CK_OBJECT_HANDLE> FindPublicKey(const Session& s, const std::string& label, const std::string& id,
@@ -102,13 +107,11 @@ Answer<std::vector<CK_OBJECT_HANDLE>> KeyTable::ObjectsWithLabel(const Session& 
   }
   // Another process may have renamed or destroyed it since.
   if (pair.secret != CK_INVALID_HANDLE) {
-    if (const auto read = ReadAttributes(s, pair.secret, {CKA_LABEL}); read && read->front() == label)
+    if (const auto read = ReadAttributes(s, pair.secret, {CKA_LABEL}); read && IsStoredFormOf(read->front(), label))
       return pair.open == CK_INVALID_HANDLE ? std::vector{pair.secret} : std::vector{pair.secret, pair.open};
   }
   // One search for all kinds of objects: SoftHSM opens each object's file, whatever is asked for.
-  Template wanted = OnToken();
-  wanted.Add(CKA_LABEL, label);
-  return FindObjects(s, std::move(wanted), 16);
+  return Search(s, label, true);
 }
 
 Answer<KeyPtr> KeyTable::Load(Lane& lane, const std::string& label, const std::vector<CK_OBJECT_HANDLE>& objects) {
@@ -119,7 +122,7 @@ Answer<KeyPtr> KeyTable::Load(Lane& lane, const std::string& label, const std::v
   for (const CK_OBJECT_HANDLE object : objects) {
     auto read = ReadAttributes(*s, object, {CKA_CLASS, CKA_KEY_TYPE, CKA_ID, CKA_SENSITIVE, CKA_EXTRACTABLE});
     if (!read) return std::unexpected(read.error());
-    if (!IsKey(read->front())) continue;
+    if (!IsKey(ToNumber(read->front()))) continue;
     if (!about.empty()) {
       return Decline(Error::Conflict("the HSM has several keys " + Quoted(label) + ": rename all but one"));
     }
@@ -149,25 +152,42 @@ Answer<KeyPtr> KeyTable::Load(Lane& lane, const std::string& label, const std::v
   return key;
 }
 
-Answer<std::vector<std::string>> KeyTable::List(Lane& lane, const std::string& prefix) {
-  const auto s = lane.session();
-  if (!s) return std::unexpected(s.error());
+Answer<std::vector<KeyTable::StoredObject>> KeyTable::ReadObjects(const Session& s, const std::string& prefix) {
   std::unique_lock changing(changing_);
-  const auto objects = FindObjects(*s, OnToken(), kMaxObjects);
+  const auto handles = FindObjects(s, OnToken(), kMaxObjects);
   changing.unlock();
-  if (!objects) return std::unexpected(objects.error());
-  std::map<std::string, KeyPair, std::less<>> found;
-  std::set<std::string> twice;
-  for (const CK_OBJECT_HANDLE object : *objects) {
+  if (!handles) return std::unexpected(handles.error());
+  std::vector<StoredObject> objects;
+  for (const CK_OBJECT_HANDLE handle : *handles) {
     changing.lock();  // for each object: a key's first use waits for it, too
-    const auto read = ReadAttributes(*s, object, {CKA_CLASS, CKA_LABEL});
+    const auto read = ReadAttributes(s, handle, {CKA_CLASS, CKA_LABEL});
     changing.unlock();
     if (!read && read.error().value == CKR_OBJECT_HANDLE_INVALID) continue;  // destroyed since the search
     if (!read) return std::unexpected(read.error());
     const std::string& label = read->at(1);
-    if (!label.starts_with(prefix)) continue;
-    if (ToNumber(read->at(0)) == CKO_PUBLIC_KEY) found[label].open = object;
-    if (IsKey(read->at(0)) && std::exchange(found[label].secret, object) != CK_INVALID_HANDLE) twice.insert(label);
+    if (label.starts_with(prefix) || label.starts_with(kShortPrefix))
+      objects.push_back({handle, ToNumber(read->at(0)), label});
+  }
+  return objects;
+}
+
+Answer<std::vector<std::string>> KeyTable::List(Lane& lane, const std::string& prefix) {
+  const auto s = lane.session();
+  if (!s) return std::unexpected(s.error());
+  const auto objects = ReadObjects(*s, prefix);
+  if (!objects) return std::unexpected(objects.error());
+  LabelExpander expander;
+  for (const StoredObject& object : *objects) expander.Add(object.label);
+  std::map<std::string, KeyPair, std::less<>> found;
+  std::set<std::string> twice;
+  for (const StoredObject& object : *objects) {
+    const auto label = expander.Expand(object.label);
+    if (!label && !LabelExpander::IsPart(object.label))
+      log::Warn("the HSM lacks a part of a key's name, so the key is not listed", {{"label", object.label}});
+    if (!label || !label->starts_with(prefix)) continue;
+    if (object.kind == CKO_PUBLIC_KEY) found[*label].open = object.handle;
+    if (IsKey(object.kind) && std::exchange(found[*label].secret, object.handle) != CK_INVALID_HANDLE)
+      twice.insert(*label);
   }
   std::erase_if(found, [](const auto& one) { return one.second.secret == CK_INVALID_HANDLE; });
   std::vector<std::string> labels;
@@ -219,6 +239,7 @@ KeyPtr KeyTable::Any() {
 
 void KeyTable::Clear() {
   const std::scoped_lock lock(mutex_);
+  may_hide_files_ = false;
   public_keys_.clear();
   keys_.clear();
   listed_.clear();

@@ -4,6 +4,7 @@
 #include <p11-kit/pkcs11.h>
 
 #include <atomic>
+#include <limits>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -14,6 +15,7 @@
 #include "src/base/clock.h"
 #include "src/pkcs11/answer.h"
 #include "src/pkcs11/lane.h"
+#include "src/pkcs11/short_labels.h"
 #include "src/pkcs11/token.h"
 #include "src/pkcs11/token_files.h"
 #include "src/pkcs11/token_sync.h"
@@ -46,6 +48,12 @@ class KeyTable {
   Answer<void> StageRsa(Lane& lane, const std::string& label, KeyType type, const std::atomic<bool>& given_up);
   Answer<void> Rename(Lane& lane, const std::string& from, const std::string& to);
   Answer<void> Destroy(Lane& lane, const std::string& label);
+  // After Destroy of a long label: destroys the parts of its short form, unless another key has them. May read all
+  // labels.
+  Answer<void> RemoveUnusedParts(Lane& lane, const std::string& label);
+  // Creates a key pair and destroys it again. Returns false if that fails, or if keys are being changed.
+  bool HasRoom(Lane& lane);
+  bool uses_short_labels() const { return refused_label_bytes_ != kNoneRefused; }
   // Returns all labels, sorted. The keys that it finds need not be searched for again.
   Answer<std::vector<std::string>> List(Lane& lane, const std::string& prefix);
   // DER SubjectPublicKeyInfo of an ECDSA or RSA key.
@@ -54,6 +62,18 @@ class KeyTable {
   void Clear();  // a new login invalidates all handles
 
  private:
+  static constexpr std::size_t kNoneRefused = std::numeric_limits<std::size_t>::max();
+  struct StoredObject {
+    CK_OBJECT_HANDLE handle = CK_INVALID_HANDLE;
+    CK_OBJECT_CLASS kind = 0;
+    std::string label;  // as the HSM has it
+  };
+
+  // Returns the token's objects whose stored label has this prefix, or is in short form.
+  Answer<std::vector<StoredObject>> ReadObjects(const Session& session, const std::string& prefix);
+  Answer<bool> HasKeyWithStem(const Session& session, const std::string& stem);
+  bool KnowsKeyWithHead(const std::string& head);
+
   // All of these are called with changing_ held.
   Answer<KeyPtr> Find(Lane& lane, const std::string& label);
   Answer<KeyPtr> Load(Lane& lane, const std::string& label, const std::vector<CK_OBJECT_HANDLE>& objects);
@@ -61,12 +81,25 @@ class KeyTable {
   Answer<KeyPair> Locate(const Session& session, const std::string& label);
   Answer<void> Create(Lane& lane, const std::string& label, KeyType type);
   Answer<void> Relabel(Lane& lane, const std::string& from, const std::string& to);
+  Answer<void> CreateAndRelabel(Lane& lane, const std::string& label, KeyType type);
+  Answer<void> DestroyLabel(Lane& lane, const std::string& label, const KeyPair& pair);
+  Answer<void> DestroyObjects(Lane& lane, const std::vector<CK_OBJECT_HANDLE>& objects);
+  // Returns the objects that have the label in either form. Without `token_only`, also copies in memory.
+  static Answer<std::vector<CK_OBJECT_HANDLE>> Search(const Session& session, const std::string& label,
+                                                      bool token_only);
+  Answer<void> StoreLabel(const Session& session, const KeyPair& pair, const std::string& label);
+  Answer<void> SetLabels(const Session& session, const KeyPair& pair, const std::string& before,
+                         const std::string& stored);
+  Answer<void> CreateParts(const Session& session, const ShortForm& form);
   void Forget(const std::string& label);
 
   const Clock& clock_;
   // Serializes searching, copying and creating keys. Otherwise a search in SoftHSM could find a half-written key.
   std::mutex changing_;
-  TokenSync sync_;    // guarded by changing_
+  TokenSync sync_;                                               // guarded by changing_
+  std::atomic<std::size_t> refused_label_bytes_ = kNoneRefused;  // the shortest label that the HSM refused
+  // SoftHSM may have dropped an object whose file is still there. Only a new login reads the files again.
+  std::atomic<bool> may_hide_files_ = false;
   std::mutex mutex_;  // guards the members below; never held during a call into the module
   std::map<std::string, KeyPtr, std::less<>> keys_;
   std::map<std::string, std::string, std::less<>> public_keys_;

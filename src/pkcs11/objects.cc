@@ -22,10 +22,13 @@ bool IsAboutTemplate(CK_RV value) {
          value == CKR_ATTRIBUTE_READ_ONLY || value == CKR_TEMPLATE_INCONSISTENT;
 }
 
+bool IsSecretKey(KeyType type) { return type == KeyType::kAes256 || type == KeyType::kHmac; }
+
 // Returns the attributes that all keys share. Each key gets its own id, since some HSMs reject duplicates.
 Template Common(const std::string& label, const std::string& id, bool on_token) {
   Template common;
-  common.Add(CKA_TOKEN, on_token).Add(CKA_LABEL, label).Add(CKA_ID, id);
+  common.Add(CKA_TOKEN, on_token).Add(CKA_LABEL, label);
+  if (!id.empty()) common.Add(CKA_ID, id);
   return common;
 }
 
@@ -74,8 +77,8 @@ CK_RV Generate(const Session& s, const std::string& label, const std::string& id
 }
 
 std::unexpected<Failure> NotGenerated(KeyType type, CK_RV value) {
-  if (type == KeyType::kAes256) return Refused("C_GenerateKey", value);
-  if (type == KeyType::kEcP256) return Refused("C_GenerateKeyPair", value);
+  if (value == CKR_DEVICE_MEMORY || type == KeyType::kAes256 || type == KeyType::kEcP256)
+    return RefusedStorage(IsSecretKey(type) ? "C_GenerateKey" : "C_GenerateKeyPair", value);
   if (type == KeyType::kHmac) return RefusedMechanism("C_GenerateKey", value, "HMAC keys");
   return RefusedMechanism("C_GenerateKeyPair", value, "RSA keys of " + std::to_string(RsaBits(type)) + " bits");
 }
@@ -112,7 +115,7 @@ Answer<std::vector<CK_OBJECT_HANDLE>> FindObjects(const Session& s, Template wan
     return Refused("C_FindObjectsInit", value);
   }
   std::vector<CK_OBJECT_HANDLE> found;
-  std::array<CK_OBJECT_HANDLE, 256> some{};
+  std::array<CK_OBJECT_HANDLE, 64> some{};  // Eviden Proteccio's clients ask for no more at once
   CK_RV value = CKR_OK;
   while (found.size() < limit) {
     CK_ULONG count = 0;
@@ -171,6 +174,11 @@ Answer<KeyPair> MakeKey(const Session& s, const std::string& label, KeyType type
     Destroy(s, id, on_token);
     value = Generate(s, label, id, type, on_token, false, made);
   }
+  // Eviden Proteccio is reported to refuse an id for secret keys. Only pairs need one.
+  if (IsAboutTemplate(value) && IsSecretKey(type)) {
+    Destroy(s, id, on_token);
+    value = Generate(s, label, "", type, on_token, true, made);
+  }
   if (value != CKR_OK) {
     if (StandingOf(value) != Standing::kLost) Destroy(s, id, on_token);
     return NotGenerated(type, value);
@@ -178,7 +186,7 @@ Answer<KeyPair> MakeKey(const Session& s, const std::string& label, KeyType type
   const auto read = ReadAttributes(s, made.secret, {CKA_SENSITIVE, CKA_EXTRACTABLE});
   if (!read) return std::unexpected(read.error());
   if (!StaysInside((*read)[0], (*read)[1])) {
-    Destroy(s, id, on_token);
+    DestroyPair(s, made);
     return Decline(
         Error::Invalid("the HSM creates keys that are extractable or not sensitive: check its policy for new keys"));
   }

@@ -57,14 +57,16 @@ class Lease {
 // The state that threads inside the module share. A thread that hangs keeps it alive.
 struct Engine {
   Engine(TokenOptions given, const CK_FUNCTION_LIST* module, std::unique_ptr<Lease> of_module, crypto::Secret pin,
-         Clock& clock)
-      : lease(std::move(of_module)),
+         Clock& given_clock)
+      : clock(given_clock),
+        lease(std::move(of_module)),
         options(std::move(given)),
         login(module, options, std::move(pin)),
-        keys(clock),
+        keys(given_clock),
         workers(
-            options, login, [this] { keys.Clear(); }, clock) {}
+            options, login, [this] { keys.Clear(); }, given_clock) {}
 
+  const Clock& clock;
   const std::unique_ptr<Lease> lease;
   const TokenOptions options;
   TokenLogin login;
@@ -89,10 +91,11 @@ class Asked final : public Call {
     if (*answer_) return nullptr;
     Failure& failure = answer_->error();
     if (failure.standing != Standing::kLost && failure.value != CKR_OK) lane.CloseSession();
+    if (failure.error.reason == kHsmFull) engine_.login.warning().SetFull(true);
     // One bad key or request must not force a reconnect on all callers.
     if (failure.standing == Standing::kOdd) {
-      const bool works = TryKey(engine_, lane, engine_.login.own_key()).has_value();
-      failure.standing = works ? Standing::kSound : Standing::kLost;
+      const auto works = TryKey(engine_, lane, engine_.login.own_key());
+      failure.standing = works || works.error().standing == Standing::kBusy ? Standing::kSound : Standing::kLost;
     }
     return &failure;
   }
@@ -155,7 +158,17 @@ Answer<std::string> OpenWith(Engine& engine, Lane& lane, CK_OBJECT_HANDLE key, s
   return Decline(NotOurs());
 }
 
+// Its errors are not the probe's: they do not show that keys fail.
+void UpdateWarning(Engine& engine, Lane& lane) {
+  TokenWarning& warning = engine.login.warning();
+  if (!warning.TakeTurn(engine.clock.Mono())) return;
+  (void)engine.login.ReadInfo();
+  if (warning.full() && engine.keys.HasRoom(lane)) warning.SetFull(false);
+}
+
 Status CheckLabel(const std::string& label) {
+  if (label.starts_with(kShortPrefix))
+    return Fail(Error::Invalid("a key's label must not begin with " + std::string(kShortPrefix)));
   if (!label.empty() && label.size() <= kMaxAttribute) return {};
   return Fail(Error::Invalid("a key's label must have 1 to " + std::to_string(kMaxAttribute) + " bytes"));
 }
@@ -176,7 +189,10 @@ class ModuleToken final : public Token {
 
   Status Stage(const std::string& label, KeyType type) override {
     if (Status fits = CheckLabel(label); !fits) return fits;
-    if (RsaBits(type) != 0) return StageRsa(label, type);
+    const bool rsa = RsaBits(type) != 0;
+    if (rsa && label.size() > kShortLabelBytes)
+      return Fail(Error::Invalid("an RSA key is staged under a label of at most 127 bytes"));
+    if (rsa) return StageRsa(label, type);
     return Ask<void>([&engine = *engine_, label, type](Lane& lane) { return engine.keys.Stage(lane, label, type); },
                      false);
   }
@@ -187,7 +203,12 @@ class ModuleToken final : public Token {
   }
 
   Status Destroy(const std::string& label) override {
-    return Ask<void>([&engine = *engine_, label](Lane& lane) { return engine.keys.Destroy(lane, label); }, false);
+    Status gone = Ask<void>([&engine = *engine_, label](Lane& lane) { return engine.keys.Destroy(lane, label); });
+    if (label.size() <= kShortLabelBytes || (!gone && gone.error().kind != ErrorKind::kNotFound)) return gone;
+    const Status removed =
+        Ask<void>([&engine = *engine_, label](Lane& lane) { return engine.keys.RemoveUnusedParts(lane, label); }, true,
+                  engine_->options.list_deadline);
+    return removed ? gone : removed;
   }
 
   // A call that reports a lost login is repeated under a new one.
@@ -296,6 +317,7 @@ class ModuleToken final : public Token {
   // Uses the key on the token, because its copy works even without the token.
   Status Probe() override {
     return Ask<void>([&engine = *engine_](Lane& lane) -> Answer<void> {
+      UpdateWarning(engine, lane);
       const KeyPtr key = engine.keys.Any();
       if (key == nullptr) return TryKey(engine, lane, engine.login.own_key());
       if (key->family == KeyFamily::kAes) return TryKey(engine, lane, key->on_token);
@@ -313,6 +335,8 @@ class ModuleToken final : public Token {
   }
 
   Duration Stuck() override { return engine_->workers.Stuck(); }
+  std::string Warning() override { return engine_->login.warning().Text(); }
+  TokenLimits Limits() override { return {engine_->login.max_sessions(), engine_->keys.uses_short_labels()}; }
 
  private:
   Status StageRsa(const std::string& label, KeyType type) {

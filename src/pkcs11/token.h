@@ -48,9 +48,17 @@ enum class IvSource {
 inline constexpr char kPinRefused[] = "PinRefused";
 // Error::reason of a kInvalid: the HSM lacks a mechanism for HMAC or RSA keys, which its self-test does not require.
 inline constexpr char kUnsupported[] = "Unsupported";
+// Error::reason of a kTransient: the HSM has no room for another key. Its existing keys still work.
+inline constexpr char kHsmFull[] = "HsmFull";
+// Error::reason of a kTransient: the HSM seems to take no labels of 127 bytes.
+inline constexpr char kLabelRefused[] = "LabelRefused";
+// Error::reason: the login worked, but the HSM then failed to encrypt, decrypt or sign.
+inline constexpr char kSelfTestFailed[] = "SelfTestFailed";
 
 // The prefix of a key's label until the key is complete. A crash can leave such a key behind; it was never used.
 inline constexpr std::string_view kStagedPrefix = "rempart-staged/";
+// The prefix of the keys that CheckToken creates and destroys.
+inline constexpr std::string_view kCheckPrefix = "rempart-check/";
 
 struct TokenOptions {
   std::string module;    // path of the vendor's library
@@ -65,11 +73,24 @@ struct TokenOptions {
   // Called once, before any caller gets the error, when the HSM refuses the PIN: to remember it beyond this process, so
   // that no restart tries the same PIN again.
   std::function<void(const Error&)> pin_refused;
+  // For whoever remembers that refusal: an admin raises this number to have the same PIN tried once more.
+  int pin_retry = 0;
+  bool spare_last_pin_try = false;  // do not log in if a wrong PIN would lock the user
+  // The most sessions to open, at least 2: one keeps the login. Calls wait in line for the others. The token's own
+  // limit applies too. 0: one more than `threads`.
+  int sessions = 0;
+};
+
+// The limits that a token has shown so far.
+struct TokenLimits {
+  int sessions = 0;           // as CK_TOKEN_INFO says; 0 if it names no limit
+  bool short_labels = false;  // it refused a long label
 };
 
 // Thread-safe. Errors: kTransient (the HSM is unavailable or hangs; later calls try again), kNotFound (no key has that
 // label), kInvalid (the ciphertext does not match the key and associated data), kDenied with the reason kPinRefused
 // (this Token never retries the PIN, since that can lock an HSM), kConflict (several keys have that label).
+// A label has up to 512 bytes, also where the HSM takes only 127.
 class Token {
  public:
   virtual ~Token() = default;
@@ -79,13 +100,13 @@ class Token {
   virtual Status Make(const std::string& label, KeyType type) = 0;
   // Creates a key that cannot be read out, without a search: nobody else may use the label. A crash can leave half a
   // key under it, so give the key its real label by Rename. An RSA key takes seconds, in which all other calls but
-  // Reconnect go on.
+  // Reconnect go on; its label here has at most 127 bytes.
   virtual Status Stage(const std::string& label, KeyType type) = 0;
   // The key is on disk when this returns. kNotFound if no key has the label `from`. With SoftHSM, a crash during the
   // call can lose this one key.
   virtual Status Rename(const std::string& from, const std::string& to) = 0;
-  // Destroys every object of that label: both halves of a pair, and copies in memory. They are off the disk when this
-  // returns, also with kNotFound.
+  // Destroys every object of that label: both halves of a pair, and copies in memory. Returns OK or kNotFound only
+  // after a new session has found none, and SoftHSM's files of the key are off the disk.
   virtual Status Destroy(const std::string& label) = 0;
   // Connects to the HSM again, since some modules do not show keys that another process created meanwhile. All other
   // calls wait for it.
@@ -119,6 +140,10 @@ class Token {
   // Returns how long hanging calls have blocked all access to the module; 0 if they do not. A lost connection can be
   // reopened only after they return, or by a new process.
   virtual Duration Stuck() { return Duration(0); }
+  // Returns what will cause an outage later, with its fix, or "": the HSM is full, or its PIN is about to be locked or
+  // must be changed. Does not call the HSM. Probe brings it up to date, once in ten seconds.
+  virtual std::string Warning() { return ""; }
+  virtual TokenLimits Limits() { return {}; }  // does not call the HSM
 };
 
 // While it lives, this thread calls the module directly, as long as the module responds quickly. Use it on threads that

@@ -1,6 +1,10 @@
 #include "src/pkcs11/token_files.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
@@ -104,6 +108,34 @@ std::string TokenFiles::WithKeys() const {
   for (const fs::path& token : Entries(folder_))
     if (HasKeys(token)) return token.string();
   return "";
+}
+
+std::string TokenFiles::FolderOf(std::string_view serial) const {
+  for (const fs::path& token : Entries(folder_)) {
+    const auto description = ReadFile(token / kDescription, kMaxDescription);
+    if (description && description->contains(serial)) return token.string();
+  }
+  return "";
+}
+
+Result<std::vector<std::string>> RemovableObjectFiles(const std::string& token_folder) {
+  std::vector<std::string> names;
+  if (token_folder.empty()) return names;
+  const auto refuse = [](const std::string& what, int error) {
+    return Fail(Error::Transient("cannot destroy keys: SoftHSM cannot " + what + ": " +
+                                 std::generic_category().message(error) + "; fix its owner and mode"));
+  };
+  if (::faccessat(AT_FDCWD, token_folder.c_str(), R_OK | W_OK | X_OK, AT_EACCESS) != 0) {
+    const int error = errno;
+    return refuse("write to " + token_folder, error);
+  }
+  for (const fs::path& file : Entries(token_folder)) {
+    if (file.extension() != ".object") continue;
+    const int error = ::faccessat(AT_FDCWD, file.c_str(), R_OK, AT_EACCESS) == 0 ? 0 : errno;
+    if (error != 0 && error != ENOENT) return refuse("read " + file.string(), error);
+    names.push_back(file.filename());
+  }
+  return names;
 }
 
 }  // namespace rempart::pkcs11

@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "src/base/result.h"
 
@@ -24,10 +25,16 @@ class TokenFiles {
   Status Keep(std::string_view label) const;
   // The folder of a token that has keys; "" where there is none.
   std::string WithKeys() const;
+  // The folder of the token with this serial number; "" if it is not a SoftHSM token of this process.
+  std::string FolderOf(std::string_view serial) const;
   const std::string& folder() const { return folder_; }  // of all tokens; "" without SoftHSM
 
  private:
   std::string folder_;
 };
+
+// Returns the names of the object files in a token's folder, sorted; none for the folder "". Errors: kTransient if
+// SoftHSM could not remove a key's file, or cannot read a file, which may then hold any key. Any thread.
+Result<std::vector<std::string>> RemovableObjectFiles(const std::string& token_folder);
 
 }  // namespace rempart::pkcs11

@@ -7,7 +7,6 @@
 #include "src/base/log.h"
 #include "src/base/printable.h"
 #include "src/pkcs11/module.h"
-#include "src/pkcs11/operations.h"
 #include "src/pkcs11/token_files.h"
 
 namespace rempart::pkcs11 {
@@ -17,6 +16,26 @@ namespace {
 std::string LabelOf(const CK_TOKEN_INFO& info) {
   const std::string_view padded(reinterpret_cast<const char*>(info.label), sizeof(info.label));
   return std::string(padded.substr(0, padded.find_last_not_of(std::string_view(" \0", 2)) + 1));
+}
+
+int MaxSessionsOf(const CK_TOKEN_INFO& info) {
+  constexpr CK_ULONG kNoLimit = 1'000'000;  // CK_UNAVAILABLE_INFORMATION is above it
+  CK_ULONG most = kNoLimit;
+  for (const CK_ULONG count : {info.ulMaxSessionCount, info.ulMaxRwSessionCount})
+    if (count != CK_EFFECTIVELY_INFINITE) most = std::min(most, count);
+  return most == kNoLimit ? 0 : static_cast<int>(most);
+}
+
+template <std::size_t N>
+std::string_view FieldOf(const unsigned char (&field)[N]) {
+  return {reinterpret_cast<const char*>(field), N};
+}
+
+// `value` is CKR_OK if no login was tried.
+std::unexpected<Failure> UserLocked(const std::string& token, CK_RV value) {
+  return std::unexpected(Failure{Error::Transient("the user of the HSM's token '" + token +
+                                                  "' is locked (CKR_PIN_LOCKED): have the security officer unlock it"),
+                                 Standing::kLost, value});
 }
 
 }  // namespace
@@ -62,17 +81,26 @@ Answer<void> TokenLogin::Begin() {
   slot_ = *slot;
   CK_SLOT_INFO info{};
   copies_ = module_->C_GetSlotInfo(slot_, &info) == CKR_OK && (info.flags & CKF_HW_SLOT) == 0;
-  if (const auto in = LogIn(); !in) return in;
+  const auto token = ReadInfo();
+  if (!token) return std::unexpected(token.error());
+  max_sessions_ = MaxSessionsOf(*token);
+  soft_hsm_ = FieldOf(token->manufacturerID).starts_with("SoftHSM");
+  folder_ = soft_hsm_ ? TokenFiles().FolderOf(FieldOf(token->serialNumber)) : "";
+  if (const auto in = LogIn(token->flags); !in) return in;
+  (void)ReadInfo();  // a login resets the count of wrong PINs
   auto tried = SelfTest();
+  if (tried || tried.error().standing == Standing::kBusy) return tried;
+  Error& error = tried.error().error;
   // The HSM rejected the test for a specific reason, so a retry would not help.
-  if (!tried && tried.error().standing == Standing::kSound) {
-    Error& error = tried.error().error;
+  if (tried.error().standing == Standing::kSound)
     error = Error::Invalid("the HSM failed its self-test: " + error.message);
-  }
+  error.reason = kSelfTestFailed;
   return tried;
 }
 
 void TokenLogin::Close() {
+  if (own_key_.temporary) DestroyPair(keeper_, own_key_.pair);
+  own_key_ = {};
   keeper_ = {};
   if (std::exchange(initialized_, false)) module_->C_Finalize(nullptr);  // closes all sessions
 }
@@ -103,14 +131,32 @@ Answer<CK_SLOT_ID> TokenLogin::FindSlot() {
           : "the HSM has several tokens '" + options_.label + "': give the right one a unique label"));
 }
 
-Answer<void> TokenLogin::LogIn() {
+Answer<CK_TOKEN_INFO> TokenLogin::ReadInfo() {
+  CK_TOKEN_INFO info{};
+  if (const CK_RV value = module_->C_GetTokenInfo(slot_, &info); value != CKR_OK)
+    return Refused("C_GetTokenInfo", value);
+  warning_.NoteInfo(info);
+  return info;
+}
+
+Answer<void> TokenLogin::LogIn(CK_FLAGS flags) {
+  if ((flags & CKF_USER_PIN_LOCKED) != 0) return UserLocked(options_.label, CKR_OK);
+  if ((flags & CKF_USER_PIN_FINAL_TRY) != 0 && options_.spare_last_pin_try)
+    return Decline(Error::Denied("the PIN was not tried, because one more wrong PIN locks the user of token '" +
+                                 options_.label + "': log in with the vendor's tool first"));
   const auto keeper = NewSession();
   if (!keeper) return std::unexpected(keeper.error());
   std::string pin(pin_.view());
   const CK_RV value =
       module_->C_Login(keeper->handle, CKU_USER, reinterpret_cast<unsigned char*>(pin.data()), pin.size());
   crypto::WipeBytes(pin);
-  if (IsPinRefused(value)) {
+  if (value == CKR_PIN_LOCKED) {
+    // A lock says nothing about our PIN, unless this login caused it.
+    const auto after = ReadInfo();
+    const bool caused = (flags & CKF_USER_PIN_FINAL_TRY) != 0 || (after && (after->flags & CKF_USER_PIN_LOCKED) != 0);
+    if (!caused) return UserLocked(options_.label, value);
+  }
+  if (IsPinRefused(value) || value == CKR_PIN_LOCKED) {
     Error refused = Error::Denied("the HSM refused the PIN of token '" + options_.label + "': " + Name(value) +
                                   "; it is not retried, because that can lock the HSM");
     refused.reason = kPinRefused;
@@ -121,35 +167,15 @@ Answer<void> TokenLogin::LogIn() {
   return {};
 }
 
-// Runs real operations, since the mechanism list does not reflect the token's policy.
 Answer<void> TokenLogin::SelfTest() {
-  const std::string text = "rempart tries the HSM out";
-  const auto made = MakeKey(keeper_, "rempart-trial", KeyType::kAes256, false);
-  if (!made) return std::unexpected(made.error());
-  std::string iv(kIvBytes, '\0');
-  const CK_RV value = module_->C_GenerateRandom(keeper_.handle, reinterpret_cast<unsigned char*>(iv.data()), iv.size());
-  if (value != CKR_OK) return Refused("C_GenerateRandom", value);
-  auto sealed = pkcs11::Seal(keeper_, made->secret, options_.iv, iv, text, text);
-  if (!sealed) return std::unexpected(sealed.error());
-  const auto opened = pkcs11::Open(keeper_, made->secret, *sealed, text);
-  if (!opened) return std::unexpected(opened.error());
-  if (*opened != text) return Decline(Error::Invalid("the HSM cannot decrypt its own ciphertext"));
-
-  const auto pair = MakeKey(keeper_, "rempart-trial", KeyType::kEcP256, false);
-  if (!pair) return std::unexpected(pair.error());
-  const auto signature = SignDigest(keeper_, pair->secret, std::string(32, 'd'));
-  if (!signature) return std::unexpected(signature.error());
-  module_->C_DestroyObject(keeper_.handle, pair->secret);
-  module_->C_DestroyObject(keeper_.handle, pair->open);
-
-  const auto other = NewSession();  // the rejected operation may stay open in its session
-  if (!other) return std::unexpected(other.error());
-  sealed->back() = static_cast<char>(sealed->back() ^ 1);
-  const bool fooled = pkcs11::Open(*other, made->secret, *sealed, text).has_value();
-  module_->C_CloseSession(other->handle);
-  if (fooled) return Decline(Error::Invalid("the HSM accepts a tampered ciphertext"));
-  own_key_ = made->secret;
-  return {};
+  const auto key = GetTrialKey(keeper_, KeyType::kAes256, warning_);
+  if (!key) return std::unexpected(key.error());
+  own_key_ = *key;
+  const auto spare = NewSession();
+  if (!spare) return std::unexpected(spare.error());
+  auto encrypts = TestEncryption(keeper_, *spare, own_key(), options_.iv);
+  module_->C_CloseSession(spare->handle);
+  return encrypts ? TestSigning(keeper_, warning_) : encrypts;
 }
 
 Answer<Session> TokenLogin::NewSession() {
@@ -157,8 +183,11 @@ Answer<Session> TokenLogin::NewSession() {
   // AWS CloudHSM supports only read-write sessions, and no callback.
   const CK_RV value =
       module_->C_OpenSession(slot_, CKF_SERIAL_SESSION | CKF_RW_SESSION, nullptr, nullptr, &session.handle);
-  if (value != CKR_OK) return Refused("C_OpenSession", value);
-  return session;
+  if (value == CKR_OK) return session;
+  auto refused = Refused("C_OpenSession", value);
+  if (value == CKR_SESSION_COUNT)
+    refused.error().error.message += ": each process needs at least 2 sessions; lower --hsm-sessions of the others";
+  return refused;
 }
 
 CK_OBJECT_HANDLE TokenLogin::Copy(CK_OBJECT_HANDLE key) {

@@ -16,6 +16,8 @@ constexpr std::chrono::milliseconds kLongestPause{2'000};
 constexpr std::chrono::microseconds kQuick{200};
 constexpr std::chrono::milliseconds kFirstPoll{1};
 constexpr std::chrono::milliseconds kStuck{100};
+constexpr std::chrono::seconds kAskForMoreSessions{10};  // other processes may have closed theirs
+constexpr std::chrono::seconds kLockedPause{30};  // between logins, if only a login shows that the user is locked
 
 thread_local bool may_hang = false;
 
@@ -39,7 +41,8 @@ WorkerPool::WorkerPool(const TokenOptions& options, TokenLogin& login, std::func
       most_(std::max(1, options.threads)),
       login_(login),
       opened_(std::move(opened)),
-      clock_(clock) {}
+      clock_(clock),
+      limit_(most_) {}
 
 void WorkerPool::Start(const std::shared_ptr<void>& keep) {
   const Lock lock(mutex_);
@@ -115,7 +118,7 @@ Error WorkerPool::Hanging(Duration longest) {
 
 // A login requires that no thread is inside the module.
 bool WorkerPool::CanWork() const {
-  return state_ == State::kUp ? inside_ < most_ : state_ != State::kOpening && inside_ == 0;
+  return state_ == State::kUp ? inside_ < limit_ : state_ != State::kOpening && inside_ == 0;
 }
 
 // Returns the event of an idle worker, to set after mutex_ is released, or null. May start a worker instead. One
@@ -144,7 +147,6 @@ Event* WorkerPool::Another(bool in_any_case) {
 }
 
 void WorkerPool::Work(Event& event) {
-  Lane lane(login_);
   Lock lock(mutex_);
   while (!stopping_) {
     if (waiting_.empty() || !CanWork()) {
@@ -161,9 +163,10 @@ void WorkerPool::Work(Event& event) {
       const std::shared_ptr<Call> call = std::move(waiting_.front());
       waiting_.pop_front();
       call->begun_ = true;
-      if (Enter(*call, lane, lock) != Standing::kLost) continue;
-      if (call->repeatable_ && !call->repeated_ && !stopping_) {
-        call->repeated_ = true;
+      const Standing standing = Enter(*call, lock);
+      if (standing == Standing::kSound) continue;
+      const bool again = standing == Standing::kBusy || (call->repeatable_ && !std::exchange(call->repeated_, true));
+      if (again && !stopping_) {
         call->begun_ = false;
         waiting_.push_front(call);
       } else {
@@ -180,43 +183,68 @@ bool WorkerPool::DoHere(Call& call) {
   Lock lock(mutex_);
   if (state_ != State::kUp || stopping_ || !CanWork()) return false;
   if (inside_ > 0 && clock_.Mono() - moved_ > kStuck) return false;  // do not let more callers hang
-  std::unique_ptr<Lane> lane;
-  if (lanes_.empty()) {
-    lane = std::make_unique<Lane>(login_);
-  } else {
-    lane = std::move(lanes_.back());
-    lanes_.pop_back();
-  }
-  const Standing standing = Enter(call, *lane, lock);
-  lanes_.push_back(std::move(lane));
+  if (inside_ + std::ssize(waiting_) >= limit_) return false;        // the free sessions are for the calls that wait
+  const Standing standing = Enter(call, lock);
   CloseIfLast(lock);
   Event* const another = Another(false);  // somebody may have waited for this one to leave
   lock.unlock();
   WakeWorker(another);
+  if (standing == Standing::kBusy) return false;
   if (standing != Standing::kLost || !call.repeatable_) return true;
   call.repeated_ = true;
   return false;
 }
 
-// Runs the call, and notifies its caller at once, unless the login was lost.
-Standing WorkerPool::Enter(Call& call, Lane& lane, Lock& lock) {
+// Runs the call, and notifies its caller at once, unless the login was lost or the call must wait for a session.
+Standing WorkerPool::Enter(Call& call, Lock& lock) {
+  std::unique_ptr<Lane> lane = TakeLane();
   ++inside_;
   const MonoTime entered = moved_ = clock_.Mono();
   lock.unlock();
-  const Failure* const failure = call.Run(lane);
+  const Failure* const failure = call.Run(*lane);
   const Standing standing = failure == nullptr ? Standing::kSound : failure->standing;
   const std::optional<Error> why = standing == Standing::kLost ? std::optional(failure->error) : std::nullopt;
-  if (standing != Standing::kLost) call.over_.Set();  // the caller now owns the result
+  if (standing == Standing::kSound) call.over_.Set();  // the caller now owns the result
   lock.lock();
   --inside_;
   moved_ = clock_.Mono();
   usual_ += (moved_ - entered - usual_) / 8;
+  if (standing == Standing::kBusy) {
+    if (LowerLimit()) return standing;
+    call.over_.Set();
+    return Standing::kSound;
+  }
+  lanes_.push_back(std::move(lane));
+  if (moved_ >= raise_limit_at_) limit_ = AllowedCalls();
   if (standing == Standing::kLost) {
     Lose(*why);
   } else {
     failed_ = 0;
   }
   return standing;
+}
+
+std::unique_ptr<Lane> WorkerPool::TakeLane() {
+  if (lanes_.empty()) return std::make_unique<Lane>(login_);
+  std::unique_ptr<Lane> lane = std::move(lanes_.back());
+  lanes_.pop_back();
+  return lane;
+}
+
+// The HSM refused a lane its session, so calls share the other lanes. Returns false if there is none to wait for.
+bool WorkerPool::LowerLimit() {
+  const int others = inside_ + static_cast<int>(lanes_.size());
+  limit_ = std::clamp(others, 1, limit_);
+  raise_limit_at_ = moved_ + kAskForMoreSessions;
+  return others > 0;
+}
+
+// One session keeps the login, and runs no call.
+int WorkerPool::AllowedCalls() const {
+  int calls = most_;
+  for (const int sessions : {options_.sessions, login_.max_sessions()})
+    if (sessions > 0) calls = std::clamp(sessions - 1, 1, calls);
+  return calls;
 }
 
 void WorkerPool::Lose(const Error& why) {
@@ -241,12 +269,15 @@ void WorkerPool::OpenLogin(Lock& lock) {
   moved_ = clock_.Mono();
   if (opened) {
     state_ = State::kUp;
+    lanes_.clear();  // their sessions ended with the earlier login
+    limit_ = AllowedCalls();
     log::Info("connected to the HSM", {{"token", options_.label}});
     return;
   }
   why_ = std::move(opened.error().error);
   state_ = refused ? State::kRefused : State::kUnavailable;
   next_try_ = clock_.Mono() + Pause(++failed_ + 1);
+  if (opened.error().value == CKR_PIN_LOCKED) next_try_ += kLockedPause;
   log::Warn("the HSM is unavailable", {{"token", options_.label}, {"error", why_}});
   Undo(why_);
 }

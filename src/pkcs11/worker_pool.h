@@ -46,7 +46,8 @@ class Call {
   Event over_;
 };
 
-// Thread-safe. Also connects and reconnects: one thread does that, while no other is inside the module.
+// Thread-safe. Also connects and reconnects: one thread does that, while no other is inside the module. Each running
+// call has a session. If the HSM allows too few, calls wait for one in the order of their arrival.
 //
 // A hand-over's cost was measured (tests/bench/hsm_calls.cc; two cores, SoftHSM, callers that do other work between
 // their calls). Encrypting 32 bytes takes 12 to 16 µs of CPU when callers enter the module themselves. On a worker
@@ -80,7 +81,10 @@ class WorkerPool {
   void Wait(Call& call, MonoTime start);
   bool DoHere(Call& call);
   void Work(Event& event);
-  Standing Enter(Call& call, Lane& lane, Lock& lock);
+  Standing Enter(Call& call, Lock& lock);
+  std::unique_ptr<Lane> TakeLane();
+  bool LowerLimit();
+  int AllowedCalls() const;
   void OpenLogin(Lock& lock);
   void Lose(const Error& why);
   void Undo(const Error& why);
@@ -101,15 +105,17 @@ class WorkerPool {
   std::deque<std::shared_ptr<Call>> waiting_;
   std::vector<std::thread> started_;
   std::vector<Event*> idle_;                  // sleeping workers; the last one is woken first
-  std::vector<std::unique_ptr<Lane>> lanes_;  // free lanes for callers that call the module directly
+  std::vector<std::unique_ptr<Lane>> lanes_;  // free lanes; the last one is used first
   State state_ = State::kUnavailable;
   Error why_;  // the cause of kUnavailable or kRefused
   MonoTime next_try_{};
   MonoTime moved_{};   // when somebody last entered or left the module
   Duration usual_{0};  // moving average of a call's duration
-  int failed_ = 0;     // consecutive logins on which nothing worked
-  int inside_ = 0;     // threads that are in the module
-  int threads_ = 0;    // worker threads that have not exited
+  int limit_;          // of concurrent calls: AllowedCalls, or fewer after the HSM refused a session
+  MonoTime raise_limit_at_{};
+  int failed_ = 0;   // consecutive logins on which nothing worked
+  int inside_ = 0;   // threads that are in the module
+  int threads_ = 0;  // worker threads that have not exited
   bool stopping_ = false, is_closed_ = false;
 };
 

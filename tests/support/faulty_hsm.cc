@@ -13,6 +13,7 @@
 //   refuse-pin             as `fail 0xa0 C_Login`
 //   iv-in-place            makes GCM's IV itself and writes it into the parameter, which must be all zeros
 //   iv-at-end [BYTES]      makes GCM's IV itself and appends it to the ciphertext; none may be given
+// faulty_hsm_limits.h has more: the limits of real HSMs. `fail 0 FUNCTION` reports success, and does nothing.
 //
 // Beside the file, FILE.calls gets a line for each C_Initialize, C_Finalize and C_Login, one like "C_Encrypt hangs" for
 // each call that begins to hang, and one that begins with "misuse" where C_Initialize or C_Finalize came while another
@@ -40,17 +41,31 @@
 #include <utility>
 #include <vector>
 
+#include "tests/support/faulty_hsm_limits.h"
+
+std::string faulty_hsm::FaultFile() {
+  const char* const file = std::getenv("FAULTY_HSM");
+  return file == nullptr ? "" : file;
+}
+
+void faulty_hsm::Note(const std::string& line) {
+  const std::string path = FaultFile();
+  if (path.empty()) return;
+  const int file = open((path + ".calls").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  const std::string whole = line + "\n";
+  (void)!write(file, whole.data(), whole.size());
+  close(file);
+}
+
 namespace {
+
+using faulty_hsm::FaultFile;
+using faulty_hsm::Note;
 
 struct Fault {
   std::string what;
   CK_ULONG number = 0;
 };
-
-std::string FaultFile() {
-  const char* const file = std::getenv("FAULTY_HSM");
-  return file == nullptr ? "" : file;
-}
 
 // The first line of one of these kinds that is for `function`.
 bool Find(std::string_view function, std::initializer_list<std::string_view> kinds, Fault& found) {
@@ -76,15 +91,6 @@ bool Find(std::string_view function, std::initializer_list<std::string_view> kin
     return true;
   }
   return false;
-}
-
-void Note(const std::string& line) {
-  const std::string path = FaultFile();
-  if (path.empty()) return;
-  const int file = open((path + ".calls").c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  const std::string whole = line + "\n";
-  (void)!write(file, whole.data(), whole.size());
-  close(file);
 }
 
 void HangWhileConfigured(std::string_view function) {
@@ -236,8 +242,8 @@ extern "C" __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUN
     CK_FUNCTION_LIST* functions = nullptr;
     const CK_RV code = reinterpret_cast<CK_C_GetFunctionList>(dlsym(library, "C_GetFunctionList"))(&functions);
     if (code != CKR_OK) return code;
-    behind = functions;
-    ours = *functions;
+    behind = faulty_hsm::WithLimits(functions);
+    ours = *behind;
 #define FORWARD(name) \
   ours.name = &Forward<decltype(CK_FUNCTION_LIST::name)>::template Call<&CK_FUNCTION_LIST::name, Text(#name)>
     FORWARD(C_GetSlotList);

@@ -15,6 +15,7 @@
 #include "src/pkcs11/objects.h"
 #include "src/pkcs11/token.h"
 #include "tests/support/soft_hsm.h"
+#include "tests/unit/pkcs11/limited_hsm.h"
 
 namespace rempart::pkcs11::fault_test {
 namespace {
@@ -25,20 +26,6 @@ using testing::Contains;
 using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
-
-// The system clock, plus an offset that a test sets.
-class ForwardClock final : public Clock {
- public:
-  WallTime Now() const override { return real_.Now(); }
-  MonoTime Mono() const override { return real_.Mono() + forward.load(); }
-  void WaitUntil(std::condition_variable_any& cv, std::unique_lock<std::mutex>& lock, MonoTime deadline) override {
-    real_.WaitUntil(cv, lock, deadline);
-  }
-  std::atomic<Duration> forward{Duration::zero()};
-
- private:
-  SystemClock real_;
-};
 
 class FaultTest : public testing::Test {
  protected:
@@ -89,7 +76,7 @@ class FaultTest : public testing::Test {
   long Logins() const { return std::ranges::count(hsm_.calls(), "C_Login"); }
 
   SoftHsm hsm_;
-  ForwardClock clock_;
+  test::ForwardClock clock_;
   TokenOptions options_;
   std::atomic<int> refusals_ = 0;
   std::unique_ptr<Token> token_;

@@ -1,5 +1,7 @@
 #include "operator/keys/hsm/hsm.h"
 
+#include <fmt/format.h>
+
 #include <atomic>
 #include <mutex>
 #include <utility>
@@ -19,31 +21,37 @@ Hsm::Hsm(pkcs11::TokenOptions options, std::string pin_file, const std::string& 
          Clock& clock)
     : options_(std::move(options)),
       pin_file_(std::move(pin_file)),
-      refused_(refused_file),
+      refused_(refused_file, options_.pin_retry),
       open_(std::move(open)),
       clock_(clock) {}
 
-Result<crypto::Secret> Hsm::ReadPin() const {
-  auto text = ReadFile(pin_file_, kMaxPin);
+Result<crypto::Secret> ReadPinFile(const std::string& path) {
+  auto text = ReadFile(path, kMaxPin);
   if (!text) return Fail(std::move(text).error().While("read the HSM's PIN"));
   const std::size_t end = text->find_last_not_of("\r\n");
   crypto::Secret pin(std::string_view(*text).substr(0, end == std::string::npos ? 0 : end + 1));
   crypto::WipeBytes(*text);
-  if (pin.empty()) return Fail(Error::Invalid("the HSM's PIN file " + pin_file_ + " is empty: write the PIN into it"));
+  if (pin.empty()) return Fail(Error::Invalid("the HSM's PIN file " + path + " is empty: write the PIN into it"));
   return pin;
 }
 
+Status Hsm::CheckNotRefused(const crypto::Secret& pin) const {
+  const auto refused_at = refused_.Find(pin.view());
+  if (!refused_at) return Fail(refused_at.error());
+  if (!*refused_at) return {};
+  // Forgotten first, so that the refusal does not return when the flag is removed.
+  if (options_.pin_retry > **refused_at) return refused_.Forget();
+  return Fail(Error::Denied(
+      fmt::format("the HSM refused the PIN in {}; it is not retried, because that can lock the HSM: write the correct "
+                  "PIN into the file. If this PIN is correct now, restart with --hsm-pin-retry={} (chart value "
+                  "keys.hsm.pinRetry) to try it once more",
+                  pin_file_, **refused_at + 1)));
+}
+
 Status Hsm::Open() {
-  auto pin = ReadPin();
+  auto pin = ReadPinFile(pin_file_);
   if (!pin) return Fail(std::move(pin).error());
-  const auto refused = refused_.Is(pin->view());
-  if (!refused) return Fail(refused.error());
-  if (*refused) {
-    return Fail(Error::Denied("the HSM refused the PIN in " + pin_file_ +
-                              "; it is not retried, because that can lock the HSM: write the correct PIN into the file "
-                              "(or, if this PIN is correct now, delete " +
-                              refused_.path() + ")"));
-  }
+  if (Status allowed = CheckNotRefused(*pin); !allowed) return allowed;
   // Remember the PIN before the HSM sees it. If the volume is not writable, only this prevents a retry.
   const auto tried = tried_ = std::make_shared<Tried>(pin->view());
   pkcs11::TokenOptions options = options_;
@@ -81,7 +89,7 @@ void Hsm::Close() {
 Status Hsm::Keep() {
   if (tried_ && !tried_->refused) return {};
   if (tried_) {
-    const auto pin = ReadPin();
+    const auto pin = ReadPinFile(pin_file_);
     if (!pin) return Fail(pin.error());
     if (pin->view() == tried_->pin.view() && !tried_->remembered) {
       Remember(*tried_, refused_);
@@ -166,6 +174,14 @@ Status Hsm::Probe() {
 Duration Hsm::Stuck() {
   const std::shared_lock lock(mutex_);
   return token_ ? token_->Stuck() : Duration(0);
+}
+std::string Hsm::Warning() {
+  const std::shared_lock lock(mutex_);
+  return token_ ? token_->Warning() : "";
+}
+pkcs11::TokenLimits Hsm::Limits() {
+  const std::shared_lock lock(mutex_);
+  return token_ ? token_->Limits() : pkcs11::TokenLimits{};
 }
 
 }  // namespace rempart::keys

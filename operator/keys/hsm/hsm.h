@@ -21,10 +21,14 @@ namespace rempart::keys {
 using OpenToken =
     std::function<Result<std::unique_ptr<pkcs11::Token>>(const pkcs11::TokenOptions&, crypto::Secret, Clock&)>;
 
+// Returns the file's content without trailing newlines. Errors: those of ReadFile, kInvalid if it is empty.
+Result<crypto::Secret> ReadPinFile(const std::string& path);
+
 // Thread-safe. Until it is open each call is kTransient and says why.
 class Hsm final : public pkcs11::Token {
  public:
-  // `pin_file` holds the PIN, with an optional newline. `refused_file` records a refused PIN.
+  // `pin_file` holds the PIN, with an optional newline. `refused_file` records a refused PIN, until
+  // `options.pin_retry` is raised.
   Hsm(pkcs11::TokenOptions options, std::string pin_file, const std::string& refused_file, OpenToken open,
       Clock& clock);
 
@@ -52,13 +56,15 @@ class Hsm final : public pkcs11::Token {
   Result<std::string> RandomBytes(std::size_t count) override;
   Status Probe() override;
   Duration Stuck() override;
+  std::string Warning() override;
+  pkcs11::TokenLimits Limits() override;
 
  private:
   template <class F>
   auto With(F f) -> decltype(f(std::declval<pkcs11::Token&>()));
   Status Open();
   void Close();
-  Result<crypto::Secret> ReadPin() const;
+  Status CheckNotRefused(const crypto::Secret& pin) const;
 
   pkcs11::TokenOptions options_;
   const std::string pin_file_;

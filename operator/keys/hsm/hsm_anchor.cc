@@ -37,12 +37,23 @@ Status HsmAnchor::Save(const Anchor& anchor) {
     const Anchor& saved = markers_.back().anchor;
     if (saved.closed == anchor.closed && ToText(saved.head) == ToText(anchor.head)) return {};
   }
+  Status written = WriteMarker(anchor);
+  if (written && markers_.size() == 1) (void)WriteMarker(anchor);  // else the next save creates it
+  return written;
+}
+
+Status HsmAnchor::WriteMarker(const Anchor& anchor) {
   const std::uint64_t sequence = markers_.empty() ? 1 : markers_.back().sequence + 1;
   std::string label =
       fmt::format("{}{}/{}/{}", prefix_, sequence, anchor.closed ? "closed" : "open", ToText(anchor.head));
   known_ = false;  // a call that fails may have had its effect
-  const bool reuse = markers_.size() >= 2;
-  const Result<std::string> from = reuse ? Result<std::string>(markers_.front().label) : StageMarker();
+  bool reuse = markers_.size() >= 2;
+  Result<std::string> from = reuse ? Result<std::string>(markers_.front().label) : StageMarker();
+  // Only SoftHSM can lose a key during a rename, and it never reports that it is full.
+  if (!from && from.error().reason == pkcs11::kHsmFull && !markers_.empty()) {
+    reuse = true;
+    from = markers_.front().label;
+  }
   if (!from) return Fail(from.error());
   if (auto renamed = token_.Rename(*from, label); !renamed) return renamed;
   if (reuse) markers_.erase(markers_.begin());
@@ -86,7 +97,10 @@ std::optional<HsmAnchor::Marker> HsmAnchor::ReadMarker(const std::string& label)
 Result<std::string> HsmAnchor::StageMarker() {
   const auto random = token_.RandomBytes(16);
   if (!random) return Fail(random.error());
-  std::string label = fmt::format("{}{}{}", prefix_, kStagedMarker, crypto::Sha256Hex(*random).substr(0, 32));
+  // As long as an anchor's label can get, and with as many segments. An HSM that needs further objects for the short
+  // form of such a label creates them now, and not when the numbers have grown and it may be full.
+  const std::string digits = crypto::Sha256Hex(*random);
+  std::string label = fmt::format("{}{}{}/0/{}", prefix_, kStagedMarker, digits.substr(0, 20), digits);
   if (auto staged = token_.Stage(label, pkcs11::KeyType::kAes256); !staged) return Fail(std::move(staged).error());
   return label;
 }

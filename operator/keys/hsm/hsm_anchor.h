@@ -1,5 +1,6 @@
 // The ledger's anchor, kept in the labels of two marker keys: every HSM can store a key, not every one a data object.
-// Each save renames the older marker, so a crash that loses the object being renamed leaves the anchor before.
+// Each save renames the older marker, so a crash that loses the object being renamed leaves the anchor before. The
+// first save creates both markers, so that later ones work on a full HSM.
 //
 //   rempart-anchor/REGION/REPLICA/SEQUENCE/open|closed/NUMBER:HASH
 #pragma once
@@ -31,6 +32,7 @@ class HsmAnchor final : public AnchorStore {
     std::string label;
   };
   Status FindMarkers();
+  Status WriteMarker(const Anchor& anchor);
   std::optional<Marker> ReadMarker(const std::string& label) const;
   Result<std::string> StageMarker();
 

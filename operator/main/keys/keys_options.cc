@@ -14,7 +14,7 @@ namespace rempart {
 namespace {
 
 constexpr const char* kName = "rempart-keys";
-constexpr std::string_view kUsage = R"(Usage: rempart-keys serve|kms|prepare-token|restore-segment [OPTIONS]
+constexpr std::string_view kUsage = R"(Usage: rempart-keys serve|kms|prepare-token|check-hsm|restore-segment [OPTIONS]
 
 The key service: creates and uses keys inside an HSM, for pods on the nodes of one sovereign region.
 
@@ -23,6 +23,7 @@ The key service: creates and uses keys inside an HSM, for pods on the nodes of o
   prepare-token  Create a token in a software HSM, unless it exists; see rempart-keys prepare-token --help
   restore-segment
                  Replace a damaged or missing segment of the ledger; see rempart-keys restore-segment --help
+  check-hsm      Try an HSM before you install Rempart on it; see rempart-keys check-hsm --help
 
 Options:
   -h,--help    this text
@@ -110,9 +111,15 @@ void AddHsmFlags(CLI::App& app, pkcs11::TokenOptions& hsm, std::string& pin_file
                  "File with the token's PIN. A refused PIN is not retried until the file changes")
       ->envname("REMPART_HSM_PIN_FILE")
       ->capture_default_str();
+  app.add_option("--hsm-pin-retry", hsm.pin_retry, "Raise this number to have a refused PIN tried once more")
+      ->envname("REMPART_HSM_PIN_RETRY")
+      ->check(CLI::Range(0, 1'000'000));
+  app.add_option("--hsm-sessions", hsm.sessions,
+                 "Maximum number of PKCS#11 sessions that this process opens; default: as the token allows, up to 33")
+      ->envname("REMPART_HSM_SESSIONS")
+      ->check(CLI::Range(2, 1'000'000));
   app.add_option("--hsm-iv", hsm.iv,
-                 "Who generates the AES-GCM IV: ours, theirs-in-place (AWS CloudHSM) or theirs-at-end (Thales Luna in "
-                 "FIPS mode)")
+                 "Who generates the AES-GCM IV: ours, theirs-in-place or theirs-at-end (Thales Luna in FIPS mode)")
       ->envname("REMPART_HSM_IV")
       ->default_str("ours")
       ->transform(CLI::CheckedTransformer(kIvSources).description(""));

@@ -32,7 +32,7 @@ struct KeysOptions : DaemonOptions {
 
 Parsed<KeysOptions> ParseKeysOptions(int argc, const char* const* argv);
 
-// The --hsm-* flags, which `kms` has too. After parsing, SetHsmDeadline checks `deadline` and sets it.
+// The --hsm-* flags, which `kms` and `check-hsm` have too. After parsing, SetHsmDeadline checks `deadline` and sets it.
 void AddHsmFlags(CLI::App& app, pkcs11::TokenOptions& hsm, std::string& pin_file, std::string& deadline);
 Status SetHsmDeadline(const std::string& deadline, pkcs11::TokenOptions& hsm);
 

@@ -23,8 +23,8 @@ class HsmTest : public ::testing::Test {
   HsmTest& operator=(const HsmTest&) = delete;
 
   void SetPin(const std::string& text) { EXPECT_TRUE(WriteFile(folder_ + "/pin", text)); }
-  Hsm Make() {
-    return {{},
+  Hsm Make(int pin_retry = 0) {
+    return {{.pin_retry = pin_retry},
             folder_ + "/pin",
             folder_ + "/refused-pin",
             [this](const pkcs11::TokenOptions& options, crypto::Secret pin, Clock&) { return Open(options, pin); },
@@ -90,6 +90,20 @@ TEST_F(HsmTest, APinThatIsRightAfterAllIsTriedOnceItIsForgotten) {
   EXPECT_FALSE(hsm.Keep());
   std::filesystem::remove(folder_ + "/refused-pin");
   EXPECT_TRUE(hsm.Keep());
+}
+
+TEST_F(HsmTest, EachHigherRetryNumberAllowsOneMoreTry) {
+  right_ = "9999";
+  EXPECT_FALSE(Make().Keep());
+  for (const int retry : {1, 1, 0, 1}) {
+    Hsm hsm = Make(retry);
+    EXPECT_FALSE(hsm.Keep());
+    EXPECT_TRUE(hsm.Keep().error().message.contains("--hsm-pin-retry=2"));
+  }
+  EXPECT_EQ(tried_.size(), 2U);
+  right_ = "1234";
+  EXPECT_TRUE(Make(2).Keep());
+  EXPECT_TRUE(Make().Keep()) << "the flag can be removed";
 }
 
 TEST_F(HsmTest, AnHsmThatComesBackWithAnotherPin) {

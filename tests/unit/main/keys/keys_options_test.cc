@@ -48,6 +48,15 @@ TEST(KeysOptions, Flags) {
   EXPECT_EQ(parsed.options->log_level, log::Level::kDebug);
 }
 
+TEST(KeysOptions, SessionsAndPinRetry) {
+  const auto parsed = Parse(With({"--hsm-sessions=10", "--hsm-pin-retry=2"}));
+  ASSERT_TRUE(parsed.options) << parsed.text;
+  EXPECT_EQ(parsed.options->hsm.sessions, 10);
+  EXPECT_EQ(parsed.options->hsm.pin_retry, 2);
+  EXPECT_THAT(Parse(With({"--hsm-sessions=1"})).text, HasSubstr("--hsm-sessions"));
+  EXPECT_THAT(Parse(With({"--hsm-pin-retry=-1"})).text, HasSubstr("--hsm-pin-retry"));
+}
+
 TEST(KeysOptions, AReplicaIsANumberOrAPodName) {
   EXPECT_EQ(Parse(kLeast).options.value_or(KeysOptions{}).replica, std::nullopt);
   EXPECT_EQ(Parse(With({"--replica=0"})).options.value_or(KeysOptions{}).replica, 0);

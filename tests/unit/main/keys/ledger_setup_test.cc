@@ -25,8 +25,8 @@ TEST(HsmAnchor, RenamesTheOlderOfTwoMarkers) {
   keys::HsmAnchor anchor(token, "france", 1);
   EXPECT_FALSE(anchor.Load()->has_value());
   for (std::uint64_t number = 0; number < 10; ++number) ASSERT_TRUE(anchor.Save(At(number, number == 9)));
-  const std::string hash(64, 'a'), older = "rempart-anchor/france/1/9/open/8:" + hash;
-  EXPECT_THAT(token.labels(), ElementsAre("rempart-anchor/france/1/10/closed/9:" + hash, older));
+  const std::string hash(64, 'a'), older = "rempart-anchor/france/1/10/open/8:" + hash;
+  EXPECT_THAT(token.labels(), ElementsAre(older, "rempart-anchor/france/1/11/closed/9:" + hash));
   EXPECT_FALSE(keys::HsmAnchor(token, "france", 0).Load()->has_value());
 
   ASSERT_TRUE(token.Destroy(older));  // a crash during the next rename
@@ -45,7 +45,7 @@ TEST(HsmAnchor, RecoversFromALostAnswer) {
   EXPECT_FALSE(anchor.Save(At(1)));
   EXPECT_FALSE(anchor.Load()->has_value());
   ASSERT_TRUE(anchor.Save(At(1)));
-  EXPECT_THAT(token.labels(), ElementsAre(HasSubstr("/open/1:")));
+  EXPECT_THAT(token.labels(), ElementsAre(HasSubstr("/1/open/1:"), HasSubstr("/2/open/1:")));
 }
 
 TEST(LedgerSetup, EachReplicaHasItsOwnKeyAndAnchor) {

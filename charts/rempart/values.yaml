@@ -83,6 +83,10 @@ keys:
     # A Secret whose key "pin" has the token's PIN. Default for SoftHSM: generated once. Required with a vendor's module,
     # and where helm cannot read the cluster, as with Argo CD and `helm template`.
     pinSecretName: ""
+    # Raise it to have a PIN that the HSM refused tried once more.
+    pinRetry: 0
+    # The most PKCS#11 sessions that each replica opens, at least 2. 0: as the token allows, up to 33.
+    sessions: 0
     # Environment variables for the module: [{name: …, value: …}]
     env: []
   tls:

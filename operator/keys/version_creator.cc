@@ -107,6 +107,7 @@ Result<std::string> VersionCreator::Stage(const KeyLabel& label, Duration max_wa
     if (Status made = deps_.token.Stage(*name, type); !made) name = Fail(std::move(made).error());
   }
   if (name || name.error().reason == kStillGenerating || name.error().reason == pkcs11::kUnsupported) return name;
+  if (name.error().reason == pkcs11::kHsmFull) return name;
   return Fail(Error::Transient("the HSM is unavailable: " + name.error().message));
 }
 
@@ -176,6 +177,7 @@ Result<bool> VersionCreator::Rename(const PendingVersion& pending) {
       deps_.ring.Add(pending.label);
       return true;
     }
+    if (renamed.error().reason == pkcs11::kHsmFull) return Fail(renamed.error());
     auto found = renamed.error().kind == ErrorKind::kNotFound ? deps_.ring.Find(pending.label) : Fail(renamed.error());
     if (found && !*found && !last_try) {
       if (Status again = deps_.token.Reconnect(); !again) found = Fail(std::move(again).error());

@@ -257,6 +257,14 @@ keys.hsm.pinSecretName:
   with: {keys: {enabled: true, region: france}}
   good: [hsm-pin]
   bad: [HSM, a/b]
+keys.hsm.pinRetry:
+  with: {keys: {enabled: true, region: france}}
+  good: [1]
+  bad: [-1, again]
+keys.hsm.sessions:
+  with: {keys: {enabled: true, region: france}}
+  good: [2, 10]
+  bad: [1, -1]
 keys.hsm.env:
   with: {keys: {enabled: true, region: france}}
   good: [[{name: CHRYSTOKI_CONF_PATH, value: /etc/luna}]]

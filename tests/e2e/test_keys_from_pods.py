@@ -2,11 +2,14 @@
 import json
 from pathlib import Path
 
+from framework.installation import Installation
 from framework.node import POD_TIMEOUT
 from framework.real_cluster import RealCluster, is_ready
 from framework.tenant import Tenant
-from lib.api import Api, field
+from lib.api import Api, ApiError, field
 from lib.chart import NAMESPACE
+from lib.softhsm import SoftHsm
+from lib.wait import wait_until
 
 # Retries as it starts, and prints each answer. The file appears once the service has said that the pod's address is not reported.
 ENCRYPT_THEN_SERVE = """
@@ -76,4 +79,23 @@ def test_backup_restores_keys_after_the_volume_is_lost(cluster: RealCluster, api
     tenant.exec("web", "use-key", "decrypt", "payments", json.dumps({"ciphertext": ciphertext}), fails=True)
 
     cluster.rempart("key", "restore", work / "keys.backup")
+    assert tenant.decrypt("web", "payments", ciphertext) == "secret"
+
+
+def test_refused_pin_is_retried_by_a_chart_value(cluster: RealCluster, api: Api, installation: Installation, tenant: Tenant, ciphertext: str) -> None:
+    """SoftHSM keeps the PIN in token.object, so another token's file stands for a PIN that was changed and then changed back."""
+    volume = api.get("PersistentVolumeClaim", "state-rempart-keys-0", NAMESPACE)["spec"]["volumeName"]
+    (description,) = (cluster.paris.disk / "var/lib/volumes" / volume).glob("softhsm/*/token.object")
+    (other,) = SoftHsm(pin="another").tokens.glob("*/token.object")
+    log = api.path("Pod", "rempart-keys-0/log", NAMESPACE)
+    for content in (other.read_bytes(), description.read_bytes()):
+        api.patch("StatefulSet", "rempart-keys", {"spec": {"replicas": 0}}, NAMESPACE)
+        api.wait_for_deletion("Pod", "rempart-keys-0", NAMESPACE)
+        description.write_bytes(content)
+        api.patch("StatefulSet", "rempart-keys", {"spec": {"replicas": 1}}, NAMESPACE)
+        wait_until("the advice", lambda: "--hsm-pin-retry=1" in api.call("GET", log), retry=(ApiError,), interval=1)
+    try:
+        installation.upgrade("--set", "keys.hsm.pinRetry=1")
+    finally:
+        installation.upgrade()
     assert tenant.decrypt("web", "payments", ciphertext) == "secret"

@@ -164,6 +164,12 @@ spec:
         {{- end }}
         - --hsm-token={{ .hsm.token }}
         - --hsm-pin-file=/etc/rempart-keys/pin/pin
+        {{- with .hsm.pinRetry }}
+        - --hsm-pin-retry={{ int . }}
+        {{- end }}
+        {{- with .hsm.sessions }}
+        - --hsm-sessions={{ int . }}
+        {{- end }}
         {{- if $several }}
         # Time for every node to stop sending new connections to a pod that is being deleted.
         - --shutdown-delay=5s

@@ -255,13 +255,14 @@ class KeysApp {
 
   // Runs the one-time setup that needs the HSM.
   void Open() {
+    // The service's own keys come first: once the ring is loaded, tenants' keys can fill the HSM.
+    const Status logins = sessions_.loaded() ? Status() : sessions_.Load();
+    if (logins && !ledger_) OpenLedger();
     if (!ring_.loaded()) {
       if (const Status loaded = ring_.Load(); !loaded) return Say("cannot list the HSM's keys yet", loaded.error());
       for (const api::TenantKeyPtr& key : facts_.keys.List()) wake_->Now(key->meta.key);
     }
-    if (const Status loaded = sessions_.loaded() ? Status() : sessions_.Load(); !loaded)
-      return Say("cannot load the login key yet", loaded.error());
-    if (!ledger_) OpenLedger();
+    if (!logins) return Say("cannot load the login key yet", logins.error());
     if (!ledger_ || certifies_) return;
     auto signing = WithSigningKey(*ledger_, region_, replica_, hsm_);
     if (!signing) return Say("cannot read the ledger's key yet", signing.error());

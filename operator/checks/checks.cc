@@ -26,6 +26,8 @@ std::span<const Check> AllChecks() {
        "L'évaluateur du sas tourne."},
       {"expiry", kCompliance, NothingExpires, "No attestation, profile, acceptance or certificate expires soon.",
        "Aucune attestation, aucun profil, aucune acceptation ni aucun certificat n'expire bientôt."},
+      {"key-service-risks", kCompliance, KeyServiceNotAtRisk, "Nothing is about to stop the key service.",
+       "Rien n'est sur le point d'arrêter le service de clés."},
       {"rules", kCompliance, RulesMet, "The rules are enforced, and no object violates one.",
        "Les règles sont appliquées, et aucun objet n'en enfreint."},
       {"placement", kCompliance, Placement, "Tenants' pods run in the region.",

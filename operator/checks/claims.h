@@ -8,6 +8,7 @@ namespace rempart::checks {
 // component_checks.cc
 Verdict OperatorRunning(const Context& in);
 Verdict KeyServiceAvailable(const Context& in);
+Verdict KeyServiceNotAtRisk(const Context& in);
 Verdict ReceiverRunning(const Context& in);
 Verdict EvaluatorRunning(const Context& in);
 Verdict NothingExpires(const Context& in);

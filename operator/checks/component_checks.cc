@@ -124,6 +124,28 @@ Verdict KeyServiceAvailable(const Context& in) {
       in, {"keys", in.Say("The key service", "Le service de clés"), api::kStatefulSets, api::kTenantKeys, needed});
 }
 
+Verdict KeyServiceNotAtRisk(const Context& in) {
+  const Required evidence = in.RequireLists({api::kHeartbeats, api::kNamespaces});
+  if (!evidence) return evidence.error();
+  std::size_t reporting = 0;
+  for (const api::Heartbeat* one : HeartbeatsOf(in, "keys")) {
+    if (!WasFresh(in, *one)) continue;
+    if (!one->warning.empty()) return Verdict::Violated(fmt::format("{}: {}.", one->meta.key.name, one->warning));
+    ++reporting;
+  }
+  const Verdict service = KeyServiceAvailable(in);
+  if (!service.holds())
+    return service.result() == CheckResult::kViolated ? Verdict::Unknown(service.message()) : service;
+  if (reporting == 0)
+    return Verdict::NotConfigured(in.Say("The key service is too old to report risks.",
+                                         "Le service de clés est trop ancien pour signaler des risques."));
+  return Verdict::Holds(*evidence,
+                        in.Say("No replica reports a risk from its HSM, its volume or its archive. Replicas: {}.",
+                               "Aucune réplique ne signale de risque lié à son HSM, à son volume ou à son archive. "
+                               "Répliques : {}.",
+                               reporting));
+}
+
 Verdict ReceiverRunning(const Context& in) {
   return ProgramAvailable(in, {"receiver", in.Say("The receiver", "Le récepteur"), api::kDeployments, api::kAirlocks,
                                std::ranges::any_of(in.region.airlocks, &AirlockFacts::needs_receiver)});

@@ -157,6 +157,7 @@ Status KeyService::CheckRevocationRate(const RequestContext& context) {
 }
 
 Result<FairQueue::Permit> KeyService::AwaitTurn(const RequestContext& context, FairQueue& queue, int weight) {
+  if (&queue == &hsm_calls_) weight = std::max(weight, call_weight_.load());
   auto permit = queue.Acquire(context.session->ns, kMaxQueueWait, weight);
   if (permit) return permit;
   return Fail(

@@ -96,6 +96,9 @@ Status KeyService::Ready() {
 
 void KeyService::Tick(bool ending) {
   Status answer = parts_.token.Probe();
+  // One session keeps the login. A namespace gets half of the others, so that its calls cannot fill the line for them.
+  const int sessions = parts_.token.Limits().sessions, share = std::max((sessions - 1) / 2, 1);
+  call_weight_ = sessions == 0 ? 1 : (kHsmCallsOfNamespace + share - 1) / share;
   {
     const std::scoped_lock lock(probe_mutex_);
     if (!std::exchange(probed_, true) || probe_.has_value() != answer.has_value()) {

@@ -165,6 +165,7 @@ class KeyService final : public Operations {
   LoginReviewer logins_;
   RateLimiter rates_;
   FairQueue hsm_calls_, rotations_, lookups_;  // by namespace
+  std::atomic<int> call_weight_ = 1;           // the least weight in hsm_calls_
   std::mutex owed_mutex_;
   std::deque<LedgerEntry> owed_;  // guarded by owed_mutex_
   std::atomic<std::size_t> owed_count_ = 0;

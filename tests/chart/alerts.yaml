@@ -263,7 +263,7 @@ alerts:
     fires:
     - keys-1 rempart_keys_at_risk{cause="hsm"}: 1x90
     quiet:
-    - keys-0 rempart_keys_at_risk{cause="archive"}: 1x5 0x70
+    - keys-0 rempart_keys_at_risk{cause="ledger"}: 1x5 0x70
   RempartKeyPodCacheStale:
     fires: [{keys-0 rempart_keys_pod_cache_age_seconds: 12+60x90}]
     quiet: [{keys-0 rempart_keys_pod_cache_age_seconds: 12+60x5 12x70}]

@@ -87,7 +87,12 @@ void Hsm::Close() {
 }
 
 Status Hsm::Keep() {
-  if (tried_ && !tried_->refused) return {};
+  if (tried_ && !tried_->refused) {
+    const auto pin = ReadPinFile(pin_file_);
+    pin_changed_ = !pin || pin->view() != tried_->pin.view();
+    return {};
+  }
+  pin_changed_ = false;
   if (tried_) {
     const auto pin = ReadPinFile(pin_file_);
     if (!pin) return Fail(pin.error());
@@ -176,12 +181,19 @@ Duration Hsm::Stuck() {
   return token_ ? token_->Stuck() : Duration(0);
 }
 std::string Hsm::Warning() {
+  if (pin_changed_) {
+    return "the PIN in use is no longer in " + pin_file_ +
+           ": if the HSM's PIN was changed, restart the service; if not, correct the file before the next restart";
+  }
   const std::shared_lock lock(mutex_);
   return token_ ? token_->Warning() : "";
 }
 pkcs11::TokenLimits Hsm::Limits() {
   const std::shared_lock lock(mutex_);
-  return token_ ? token_->Limits() : pkcs11::TokenLimits{};
+  pkcs11::TokenLimits limits = token_ ? token_->Limits() : pkcs11::TokenLimits{};
+  if (options_.sessions > 0 && (limits.sessions == 0 || options_.sessions < limits.sessions))
+    limits.sessions = options_.sessions;
+  return limits;
 }
 
 }  // namespace rempart::keys

@@ -57,7 +57,7 @@ class Hsm final : public pkcs11::Token {
   Status Probe() override;
   Duration Stuck() override;
   std::string Warning() override;
-  pkcs11::TokenLimits Limits() override;
+  pkcs11::TokenLimits Limits() override;  // `options.sessions` counts as a limit too
 
  private:
   template <class F>
@@ -85,6 +85,7 @@ class Hsm final : public pkcs11::Token {
   };
   static void Remember(Tried& tried, const RefusedPin& memory);
   std::shared_ptr<Tried> tried_;
+  std::atomic<bool> pin_changed_ = false;  // the next start would send another PIN, or none
 };
 
 }  // namespace rempart::keys

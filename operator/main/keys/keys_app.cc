@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -99,7 +100,7 @@ class KeysApp {
     wake_ = runner_.AddController(
         {"tenantkey", [this](kube::ReconcileContext& context) { return reconciler_.Reconcile(context); }});
     for (const kube::ObjectKey& key : journal_.Names()) wake_->Now(key);  // it may have been deleted meanwhile
-    metrics.OnCollect([this] { inventory_.Export(metrics_); });
+    metrics.OnCollect([this] { ExportMetrics(); });
     facts_.pods.AddListener([this](const keys::PodPtr& before, const keys::PodPtr& after) {
       if (before && (!after || after->meta.uid != before->meta.uid)) sessions_.EndPod(before->meta.uid);
     });
@@ -222,8 +223,23 @@ class KeysApp {
             .replica = replica_,
             .holder = ProcessIdentity(random_),
             .problem = problem,
-            .complete = std::bind_front(&CertificateExpiry::Fill,
-                                        CertificateExpiry(options_.certificate_file, options_.certificate_key_file))};
+            .complete = [this, expiry = CertificateExpiry(options_.certificate_file, options_.certificate_key_file)](
+                            api::Heartbeat& heartbeat) mutable {
+              expiry.Fill(heartbeat);
+              for (const auto& [cause, warning] : Warnings())
+                if (!warning.empty()) heartbeat.warning += (heartbeat.warning.empty() ? "" : "; ") + warning;
+            }};
+  }
+
+  // Returns what will stop the service later, by the metric's label `cause`.
+  std::map<std::string, std::string> Warnings() { return {{"hsm", hsm_.Warning()}, {"ledger", archiver_.Warning()}}; }
+
+  void ExportMetrics() {
+    inventory_.Export(metrics_);
+    for (const auto& [cause, warning] : Warnings()) {
+      metrics_.GetGauge("rempart_keys_at_risk", "1 while a problem will stop the service later.", {{"cause", cause}})
+          .Set(warning.empty() ? 0 : 1);
+    }
   }
 
   // Runs until stopped. Returns false if the process must restart.

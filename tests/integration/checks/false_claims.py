@@ -134,6 +134,11 @@ def hsm_loses_its_keys(site: Installation, repair: ExitStack) -> None:
     site.restore_hsm("empty")
 
 
+def pin_file_is_overwritten(site: Installation, repair: ExitStack) -> None:
+    repair.callback(site.keys.hsm.pin_file.write_text, site.keys.hsm.pin)
+    site.keys.hsm.pin_file.write_text("another")
+
+
 def destroyed_key_is_restored(site: Installation, repair: ExitStack) -> None:
     site.old_key.destroy()
     site.old_key.cancel()
@@ -164,10 +169,11 @@ CASES = {
                                        {"namespaces": VIOLATED, "rules": UNKNOWN}, 1),
     "audit_cannot_list_volumes": Case(revoke("list", "persistentvolumeclaims"), {"audit": UNKNOWN, "volume-encryption": UNKNOWN}, 1),
     "bindings_cannot_be_listed": Case(revoke("list", "rolebindings"), {"access-review": UNKNOWN, "support-consent": UNKNOWN}, as_operator=True),
-    "key_service_stops": Case(stop("keys"), {"key-service": VIOLATED, "local-keys": UNKNOWN}, 1),
+    "key_service_stops": Case(stop("keys"), {"key-service": VIOLATED, "local-keys": UNKNOWN, "key-service-risks": UNKNOWN}, 1),
     "receiver_stops": Case(stop("receiver"), {"receiver": VIOLATED}, 1),
     "evaluator_stops": Case(stop("evaluator"), {"evaluator": VIOLATED}, 1),
     "hsm_loses_its_keys": Case(hsm_loses_its_keys, {"local-keys": VIOLATED, "key-protection": VIOLATED}),
+    "pin_file_is_overwritten": Case(pin_file_is_overwritten, {"key-service-risks": VIOLATED}),
     "destroyed_key_is_restored": Case(destroyed_key_is_restored, {"key-erasure": VIOLATED}),
     "node_is_in_frankfurt": Case(patch("Node", "fr-par-1-a", {"metadata": {"labels": FRANKFURT}}),
                                  {"placement": VIOLATED, "data-in-eu": VIOLATED}, 1, ("RempartPodsOutside",)),

@@ -4,6 +4,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from key_warnings import wait_for_warning
 
 from lib import ledger
 from lib.api import VERSION, Api, field
@@ -150,6 +151,7 @@ def test_full_hsm_serves_its_keys_after_a_restart(api: Api, stopped_service: Key
             service.rotate("payments")
     create_key(api, "late")
     api.wait_for("TenantKey", "late", lambda key: "the HSM is full" in field(key, "status.conditions.0.message", ""), "acme")
+    assert "the HSM is full" in wait_for_warning(api, service, "hsm")
 
     service.kill()
     limit(service, "max-objects 11")  # another replica took the room of the self-test's key

@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from key_warnings import wait_for_warning
 
 from lib.api import Api
 from lib.bucket import ACCESS_KEY, Bucket
@@ -89,12 +90,13 @@ def archive_failures(service: KeyService) -> float:
     return float(re.findall(r"^rempart_ledger_archive_failures_total (\S+)$", metrics, re.MULTILINE)[0])
 
 
-def test_quiet_service_finds_wrong_credentials_at_start(stopped_service: KeyService, memory_bucket: Bucket) -> None:
+def test_quiet_service_finds_wrong_credentials_at_start(api: Api, stopped_service: KeyService, memory_bucket: Bucket) -> None:
     service, access_key = stopped_service, memory_bucket.credentials / "access-key-id"
     access_key.write_text("wrong")
     service.start()
     service.process.wait_for_log("InvalidAccessKeyId")
     assert archive_failures(service) > 0 and service.is_ready()
+    assert "InvalidAccessKeyId" in wait_for_warning(api, service, "ledger")
     access_key.write_text(ACCESS_KEY)
     service.process.wait_until("the public key to be uploaded", lambda: memory_bucket.objects)
 

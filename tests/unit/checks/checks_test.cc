@@ -88,8 +88,21 @@ TEST(Checks, TheKeyServiceNeedsAFreshHeartbeatOfItsOwn) {
     EXPECT_EQ(ResultOf(facts, "key-service"), "Violated");
     EXPECT_EQ(ResultOf(facts, "local-keys"), "Unknown");
     EXPECT_EQ(ResultOf(facts, "key-erasure"), "Unknown");
+    EXPECT_EQ(ResultOf(facts, "key-service-risks"), "Unknown");
     EXPECT_TRUE(HasOutage(facts));
   }
+}
+
+TEST(Checks, AWarningOfAnyLiveReplicaIsARiskAndNoOutage) {
+  Facts facts = SoundCluster();
+  EXPECT_EQ(ResultOf(facts, "key-service-risks"), "Holds");
+  facts.heartbeats.push_back(facts.heartbeats.front());
+  facts.heartbeats.back().warning = "the HSM is full";
+  EXPECT_THAT(VerdictOf(VerdictsOf(facts), "key-service-risks").message(), ::testing::HasSubstr("the HSM is full"));
+  EXPECT_EQ(ResultOf(facts, "key-service-risks"), "Violated");
+  EXPECT_FALSE(HasOutage(facts));
+  facts.heartbeats.back().expires = Now();
+  EXPECT_EQ(ResultOf(facts, "key-service-risks"), "Holds") << "that replica was removed";
 }
 
 TEST(Checks, AnInstalledKeyServiceMustRunEvenWithoutKeys) {

@@ -53,6 +53,18 @@ TEST_F(HsmTest, OpensByItself) {
   EXPECT_EQ(tried_, std::vector<std::string>{"1234"}) << "without the line's end, and once";
 }
 
+TEST_F(HsmTest, WarnsWhileTheNextStartWouldSendAnotherPin) {
+  Hsm hsm = Make();
+  ASSERT_TRUE(hsm.Keep());
+  SetPin("typo");
+  EXPECT_TRUE(hsm.Keep());
+  EXPECT_TRUE(hsm.Warning().contains("correct the file"));
+  SetPin("1234");
+  EXPECT_TRUE(hsm.Keep());
+  EXPECT_EQ(hsm.Warning(), "");
+  EXPECT_EQ(tried_.size(), 1U);
+}
+
 TEST_F(HsmTest, ARefusedPinIsTriedOnceAcrossRestarts) {
   right_ = "9999";
   for (int restart = 0; restart < 3; ++restart) {

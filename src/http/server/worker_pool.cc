@@ -130,7 +130,9 @@ bool WorkerPool::Leave(bool only_if_surplus) {
   std::optional<pthread_t> before;
   {
     const std::scoped_lock lock(mutex_);
-    if (only_if_surplus && threads_ <= ThreadLimit()) return false;
+    // The limit follows the cost of requests, and a new thread's first one costs several times more. Without this
+    // margin, threads would end and start all the time.
+    if (const int limit = ThreadLimit(); only_if_surplus && threads_ - limit <= limit / 2) return false;
     before = std::exchange(left_, pthread_self());
     --threads_;
     changed_.notify_all();

@@ -63,7 +63,7 @@ std::string ReasonForOtherName(const std::string& file, const keys::TokenBackup&
   if (backup.missing.empty()) return "";
   return ListKeysUnder(fmt::format("error: {} was not written, because the backup lacks keys", file), backup.missing) +
          "Keep your earlier backups. To recover lost keys, restore one with `kubectl rempart key restore`.\n"
-         "If they are lost for ever, delete their TenantKeys, or retire those versions.\n";
+         "To give them up, see RempartKeysMissing in docs/troubleshooting.md.\n";
 }
 
 CommandResult TakeBackup(const KeyArguments& arguments, KeyServiceClient& client) {
@@ -74,7 +74,11 @@ CommandResult TakeBackup(const KeyArguments& arguments, KeyServiceClient& client
     return Unusable("--out: " + arguments.file + " is not a regular file");
   if (std::filesystem::exists(existing) && !arguments.force)
     return Unusable("--out: " + arguments.file + " exists: choose another name, or replace it with --force");
-  const auto bytes = client.Call(client.First(), "backup", Json::object());
+  auto bytes = client.Call(client.First(), "backup", Json::object());
+  // The service wants to be told that we can handle an incomplete backup. An older one rejects the parameter.
+  if (!bytes && bytes.error().http_status == 409) {
+    if (auto incomplete = client.Call(client.First(), "backup", {{"force", true}})) bytes = std::move(incomplete);
+  }
   if (!bytes) return Unusable(bytes.error().message);
   const auto backup = keys::DecodeBackup(*bytes);
   if (!backup) return Unusable("the key service's answer: " + backup.error().message);
@@ -225,7 +229,8 @@ void AddBackupOptions(CLI::App& command, KeyArguments& arguments) {
 
 void AddRestoreOptions(CLI::App& command, KeyArguments& arguments) {
   auto* file = command.add_option("FILE", arguments.file, "File that `key backup` wrote");
-  command.add_flag("--force", arguments.force, "Restore even if the token has tenants' keys");
+  command.add_flag("--force", arguments.force,
+                   "Restore even if the token has tenants' keys; undo even if keys stop working");
   command
       .add_option("--destroyed", arguments.certificates,
                   "Certificates of keys that were destroyed after the backup, for a cluster that lacks their "
@@ -255,7 +260,7 @@ CommandResult RestoreKeys(const KeyArguments& arguments, const KeyCommandDeps& d
     if (const auto sent = client.Call(endpoint, "destroyed", Json::object(), *destroyed); !sent)
       return Unusable(sent.error().message);
   }
-  const auto answer = arguments.undo ? client.CallJson(endpoint, "undo", Json::object())
+  const auto answer = arguments.undo ? client.CallJson(endpoint, "undo", {{"force", arguments.force}})
                                      : UploadBackup(client, "restore", {{"force", arguments.force}}, backup->bytes);
   if (!answer) return Unusable(answer.error().message);
   return DescribeRestore(arguments.undo

@@ -131,12 +131,12 @@ class AdminApi::Routes {
       std::vector<std::string_view> parameters;
     };
     static const std::array<Route, 11> kRoutes{{
-        {"backup", &Routes::Backup, kBackupPermission, {}},
+        {"backup", &Routes::Backup, kBackupPermission, {"force"}},
         {"restore", &Routes::Restore, kRestorePermission, {"sha256", "size", "offset", "force"}},
         {"saved", &Routes::Saved, kBackupPermission, {"sha256"}},
         {"verify", &Routes::Verify, kBackupPermission, {"sha256", "size", "offset"}},
         {"destroyed", &Routes::Destroyed, kRestorePermission, {"restart"}},
-        {"undo", &Routes::Undo, kRestorePermission, {}},
+        {"undo", &Routes::Undo, kRestorePermission, {"force"}},
         {"replaced", &Routes::Replaced, kBackupPermission, {"path"}},
         {"remove", &Routes::Remove, kRestorePermission, {"path", "sha256"}},
         {"files", &Routes::Files, kLedgerPermission, {}},
@@ -220,7 +220,9 @@ class AdminApi::Routes {
     return AdminBytesReply(*std::move(bytes));
   }
 
-  Result<http::ServiceReply> Backup(const AdminCall& call) { return HandOut(call, backups_.Take(call.progress)); }
+  Result<http::ServiceReply> Backup(const AdminCall& call) {
+    return HandOut(call, backups_.Take(call.parameters.value("force", false), call.progress));
+  }
 
   Result<http::ServiceReply> Saved(const AdminCall& call) {
     return AdminEmptyReply(backups_.NoteSaved(MemberText(call.parameters, "sha256")));
@@ -259,7 +261,7 @@ class AdminApi::Routes {
   }
 
   Result<http::ServiceReply> Undo(const AdminCall& call) {
-    const auto report = backups_.Undo(call.progress);
+    const auto report = backups_.Undo(call.parameters.value("force", false), call.progress);
     if (!report) return Fail(report.error());
     return RestartWith(call, *report);
   }

@@ -5,12 +5,12 @@
 // An error is a metav1.Status, so that it reads like one of the API server.
 //
 //   route      parameters                             answer
-//   backup                                            the backup file
+//   backup     force, for one that lacks keys         the backup file
 //   saved      sha256 of a backup that is on disk     {}
 //   verify     sha256, size, offset; a piece          {}, and after the last piece a BackupReport
 //   destroyed  restart; a label on each line          {replica, replicas}
 //   restore    sha256, size, offset, force; a piece   {staged}, and after the last piece a BackupReport
-//   undo                                              {staged} and a BackupReport
+//   undo       force                                  {staged} and a BackupReport
 //   replaced   path, or nothing                       a token that a restore replaced, or {files: [path]}
 //   remove     path, sha256 of such a token           {}
 //   files                                             {replica, replicas, files: [{path, size}]}

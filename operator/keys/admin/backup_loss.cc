@@ -31,7 +31,11 @@ std::vector<std::string> KeysMissingFrom(const std::set<std::string>& labels, co
   std::vector<NeededVersions> needed = expected.needed;
   for (const std::string& text : expected.labels) {
     if (const auto label = ReadKeyLabel(text))
-      needed.push_back({{label->ns, label->name}, label->key_uid, label->version, label->version});
+      needed.push_back({{label->ns, label->name},
+                        label->key_uid,
+                        label->version,
+                        label->version,
+                        {{label->version, label->created}}});
   }
   const std::set<std::string> destroyed = KeyIdsOf(expected.destroyed);
   std::erase_if(needed, [&](const NeededVersions& one) { return destroyed.contains(KeyIdOf(one.name, one.key_uid)); });

@@ -21,7 +21,12 @@
 namespace rempart::keys {
 namespace {
 
-constexpr std::size_t kMaxUnconfirmedBackups = 4;
+constexpr std::size_t kMaxUnconfirmedBackups = 4, kMaxReportedFromBackup = 51;
+
+// For an error message, which the client cuts at 1 KiB.
+std::string NameSome(const std::vector<std::string>& keys) {
+  return Printable(fmt::format("{}", fmt::join(keys, "; ")), 600);
+}
 
 }  // namespace
 
@@ -59,7 +64,7 @@ Result<std::set<std::string>> BackupService::Open(const TokenBackup& backup, con
   return opening.get();
 }
 
-Result<std::string> BackupService::Take(const Progress& progress) {
+Result<std::string> BackupService::Take(bool force, const Progress& progress) {
   if (Status embedded = CheckEmbedded(); !embedded) return Fail(std::move(embedded).error());
   const std::scoped_lock lock(mutex_);
   Result<TokenBackup> backup = Fail(Error::Transient("a key is being created: try again"));
@@ -76,6 +81,10 @@ Result<std::string> BackupService::Take(const Progress& progress) {
     backup->missing = KeysMissingFrom(*labels, expected);
   } else {
     backup->missing = {"possibly all keys: " + labels.error().message};
+  }
+  if (!force && !backup->missing.empty()) {
+    return Fail(Error::Conflict("the backup would lack keys (" + NameSome(backup->missing) +
+                                "): keep your earlier backups. The current plugin saves the other keys"));
   }
   auto bytes = EncodeBackup(*backup);
   if (bytes && labels) taken_.emplace_back(crypto::Sha256Hex(*bytes), *labels);
@@ -161,8 +170,14 @@ Result<BackupReport> BackupService::Examine(std::string_view bytes, const TokenB
     expected.labels.insert(backup.inventory->keys.begin(), backup.inventory->keys.end());
     expected.destroyed.insert(backup.inventory->destroyed.begin(), backup.inventory->destroyed.end());
   }
-  return BackupReport{crypto::Sha256Hex(bytes), backup.created, *labels, KeysMissingFrom(*labels, expected),
+  BackupReport report{crypto::Sha256Hex(bytes), backup.created, *labels, KeysMissingFrom(*labels, expected),
                       DestroyedKeysIn(*labels, expected)};
+  // In a new cluster, no TenantKey shows what is needed yet.
+  for (const std::string& text : backup.missing | std::views::take(kMaxReportedFromBackup)) {
+    if (std::ranges::find(report.missing, text) == report.missing.end())
+      report.missing.push_back(Printable(text, 400) + " (when it was taken)");
+  }
+  return report;
 }
 
 Result<std::optional<BackupReport>> BackupService::Verify(const BackupPiece& piece, const Progress& progress) {
@@ -178,13 +193,15 @@ Result<std::optional<BackupReport>> BackupService::Verify(const BackupPiece& pie
   return *std::move(report);
 }
 
-Result<BackupReport> BackupService::Stage(std::string_view bytes, const Progress& progress) {
+Result<BackupReport> BackupService::Stage(std::string_view bytes, bool may_lack_keys, const Progress& progress) {
   const auto backup = Decode(bytes);
   if (!backup) return Fail(backup.error());
   progress();
   if (Status keepable = CheckKeepable(); !keepable) return Fail(std::move(keepable).error());
   auto report = Examine(bytes, *backup, progress);
   if (!report) return report;
+  if (!may_lack_keys && !report->missing.empty())
+    return Fail(Error::Conflict("these keys would stop working, so add --force: " + NameSome(report->missing)));
   Status staged = backup->inventory
                       ? AddToLabelFile(options_.state_dir + kDestroyedKeysFile, backup->inventory->destroyed)
                       : Status();
@@ -200,14 +217,14 @@ Result<std::optional<BackupReport>> BackupService::Restore(const BackupPiece& pi
   if (!*bytes) return std::nullopt;
   if (Status replaceable = force ? Status() : CheckReplaceable(); !replaceable)
     return Fail(std::move(replaceable).error());
-  auto report = Stage(**bytes, progress);
+  auto report = Stage(**bytes, true, progress);
   if (!report) return Fail(std::move(report).error());
   if (const Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, report->labels); !noted)
     log::Warn("cannot note which keys the restored backup has", {{"error", noted.error()}});
   return *std::move(report);
 }
 
-Result<BackupReport> BackupService::Undo(const Progress& progress) {
+Result<BackupReport> BackupService::Undo(bool force, const Progress& progress) {
   if (Status embedded = CheckEmbedded(); !embedded) return Fail(std::move(embedded).error());
   const std::scoped_lock lock(mutex_);
   const auto names = ListReplacedTokens(options_.state_dir);
@@ -215,7 +232,7 @@ Result<BackupReport> BackupService::Undo(const Progress& progress) {
   if (names->empty()) return Fail(Error::Conflict("there is no restore to undo: the volume has no replaced token"));
   const auto bytes = ReadReplaced(names->front());
   if (!bytes) return Fail(bytes.error());
-  return Stage(*bytes, progress);
+  return Stage(*bytes, force, progress);
 }
 
 Status BackupService::NoteDestroyed(std::string_view labels) {

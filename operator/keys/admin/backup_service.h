@@ -42,15 +42,16 @@ class BackupService {
 
   BackupService(const AdminDeps& deps, const AdminOptions& options) : deps_(deps), options_(options) {}
 
-  Result<std::string> Take(const Progress& progress);
+  // Without `force`, an incomplete backup is kConflict: an older plugin would write it over a good one.
+  Result<std::string> Take(bool force, const Progress& progress);
   // The keys of a backup count as saved only once its receiver has it on disk.
   Status NoteSaved(const std::string& sha256);
 
   // These two return nothing until the last piece has arrived. Restore stages the backup.
   Result<std::optional<BackupReport>> Verify(const BackupPiece& piece, const Progress& progress);
   Result<std::optional<BackupReport>> Restore(const BackupPiece& piece, bool force, const Progress& progress);
-  // Stages the token that the last restore replaced.
-  Result<BackupReport> Undo(const Progress& progress);
+  // Stages the token that the last restore replaced. It needs `force` if that token lacks keys.
+  Result<BackupReport> Undo(bool force, const Progress& progress);
   // The keys of these labels, one a line, are unusable from the next start on.
   Status NoteDestroyed(std::string_view labels);
 
@@ -65,7 +66,7 @@ class BackupService {
   Result<std::optional<std::string>> Receive(const BackupPiece& piece);
   Result<TokenBackup> Decode(std::string_view bytes) const;
   Result<BackupReport> Examine(std::string_view bytes, const TokenBackup& backup, const Progress& progress) const;
-  Result<BackupReport> Stage(std::string_view bytes, const Progress& progress);
+  Result<BackupReport> Stage(std::string_view bytes, bool may_lack_keys, const Progress& progress);
   Status CheckReplaceable() const;
   Status CheckKeepable() const;
 

@@ -17,29 +17,37 @@ std::optional<NeededVersions> VersionsNeededBy(const api::TenantKey& key,
                                                const std::string& region_name) {
   if (key.IsDestroyed() || key.meta.deleting) return std::nullopt;
   const KeyStatus status = ReadKeyStatus(key, region_name);
-  if (status.latest > 0) {
-    const std::int64_t last = std::min<std::int64_t>(status.latest, KeyRing::kMaxVersions);
-    return NeededVersions{key.meta.key, status.key_uid, std::min(key.min_version, last), last};
+  if (ChooseKeyVersions(key, stored_keys, region, status).answer == KeyChoice::Answer::kFormerMissing) {
+    const auto entry = std::ranges::find_if(region->returning, [&](const Returning& one) {
+      return one.former && kube::ObjectKey{one.ns, one.name} == key.meta.key && key.meta.created <= one.created_until;
+    });
+    return NeededVersions{key.meta.key, entry == region->returning.end() ? "" : entry->key_uid};
   }
-  if (ChooseKeyVersions(key, stored_keys, region, status).answer != KeyChoice::Answer::kFormerMissing)
-    return std::nullopt;
-  return NeededVersions{key.meta.key};
+  if (status.latest == 0) return std::nullopt;
+  const std::int64_t last = std::min<std::int64_t>(status.latest, KeyRing::kMaxVersions);
+  NeededVersions needed{key.meta.key, status.key_uid, std::min(key.min_version, last), last};
+  for (const KeyStatus::Version& one : status.versions) needed.created[one.version] = one.created;
+  return needed;
 }
 
 std::vector<std::string> DescribeMissingKeys(const std::vector<NeededVersions>& needed,
                                              const std::set<std::string>& labels) {
-  std::map<std::string, std::set<std::int64_t>> present;  // by KeyIdOf
+  std::map<std::string, std::map<std::int64_t, std::set<WallTime>>> present;  // by KeyIdOf and version
   for (const std::string& text : labels) {
     const auto label = ReadKeyLabel(text);
     if (!label) continue;
     for (const std::string& key_uid : {label->key_uid, std::string()})
-      present[KeyIdOf({label->ns, label->name}, key_uid)].insert(label->version);
+      present[KeyIdOf({label->ns, label->name}, key_uid)][label->version].insert(label->created);
   }
   std::map<kube::ObjectKey, std::set<std::int64_t>> missing;
   for (const NeededVersions& one : needed) {
-    const std::set<std::int64_t>& has = present[KeyIdOf(one.name, one.key_uid)];
-    for (std::int64_t version = one.first; version <= one.last; ++version)
-      if (!has.contains(version)) missing[one.name].insert(version);
+    const auto& has = present[KeyIdOf(one.name, one.key_uid)];
+    for (std::int64_t version = one.first; version <= one.last; ++version) {
+      const auto found = has.find(version);
+      const auto created = one.created.find(version);
+      if (found == has.end() || (created != one.created.end() && !found->second.contains(created->second)))
+        missing[one.name].insert(version);
+    }
   }
   std::vector<std::string> texts;
   texts.reserve(missing.size());

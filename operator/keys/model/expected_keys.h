@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +18,8 @@ struct NeededVersions {
   kube::ObjectKey name;
   std::string key_uid;  // "" for any key of the name
   std::int64_t first = 1, last = 1;
+  // By version, where it is known. After a restore, a rotation can give another key the number of a lost one.
+  std::map<std::int64_t, WallTime> created;
 };
 
 // Returns the versions that a TenantKey of `region_name` has had and has not retired, or the former key that it waits

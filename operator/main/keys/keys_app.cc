@@ -171,7 +171,12 @@ class KeysApp {
              .expected_keys = [this] { return inventory_.Expected(); },
              .open_backup = [this](const keys::TokenBackup& backup) { return OpenBackupCopy(backup, options_); },
              .namespace_created = namespace_created,
-             .replicas = [this] { return Replicas(); },
+             .replicas =
+                 [this] {
+                   // They are not known while the ledger is refused, as after a restore of the HSM.
+                   std::vector<int> known = Replicas();
+                   return known.empty() ? ListReplicas(hsm_, region_).value_or(known) : known;
+                 },
              .restart = [this] { serving_.request_stop(); }},
             {.region = region_,
              .audience = options_.audience,

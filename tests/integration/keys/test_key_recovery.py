@@ -72,6 +72,7 @@ def test_restore_can_be_undone_and_replaced_tokens_moved_away(site: Installation
     site.restore("--undo")
     site.log_in()
     site.service.assert_valid(output)
+    assert "so add --force: acme/payments version 2" in site.admin("key", "restore", "--undo", status=2).stderr
     assert site.key_alerts() == {"RempartKeysNotBackedUp"}, "a token on the same volume is no backup"
 
     site.admin("key", "backup", "--replaced", "--out", work)

@@ -112,6 +112,10 @@ TEST_F(ForcedBackup, WithoutAnEarlierFileMissingKeysStillGiveAnotherNameAndAnErr
   EXPECT_THAT(result.error, HasSubstr("lacks keys:\n  acme/awaited version 1\n  acme/deleted version 1\n"
                                       "  acme/payments: 3 versions from 3 to 5\n"));
   EXPECT_THAT(result.output, HasSubstr("wrote " + file + "."));
+  EXPECT_EQ(pod.Post("backup", kAdmin).status, 409) << "an older plugin would overwrite a good backup";
+  pod.expected = {};
+  EXPECT_THAT(cluster.Run("key backup --verify " + result.output.substr(6, result.output.find(": region") - 6)).error,
+              HasSubstr("acme/deleted version 1 (when it was taken)"));
   pod.expected = {.problem = "the HSM is unavailable"};
   EXPECT_THAT(BackUp(keys::KeyInventory{}).error, HasSubstr("possibly any key"));
   pod.expected = {};
@@ -134,6 +138,10 @@ TEST_F(ForcedBackup, VerifyFailsForAnOutdatedADamagedOrAForeignBackup) {
   EXPECT_THAT(verify().output, HasSubstr("every key of the region.\nIt also holds destroyed keys:\n  acme/receipts\n"));
   pod.expected.labels = {Label("payments", 2)};
   EXPECT_EQ(verify().error, "error: the backup lacks keys:\n  acme/payments version 2\n");
+  keys::KeyLabel namesake = keys::ReadKeyLabel(Label("payments", 1)).value();
+  namesake.created += 1h;
+  pod.expected.labels = {keys::ToText(namesake)};
+  EXPECT_EQ(verify().exit_code, 1) << "another key has that version's number";
   pod.expected = {};
   pod.opened->erase(Label("payments", 1));
   EXPECT_EQ(verify().exit_code, 1) << "a key in its list does not work";

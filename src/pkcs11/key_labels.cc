@@ -56,6 +56,18 @@ Answer<std::vector<CK_OBJECT_HANDLE>> FindStored(const Session& s, const std::st
   return found;
 }
 
+Answer<std::vector<CK_OBJECT_HANDLE>> FindParts(const Session& s, const ShortForm& form) {
+  std::vector<CK_OBJECT_HANDLE> parts;
+  for (const std::string& part : form.parts) {
+    const auto found = FindStored(s, part, true);
+    if (!found) return std::unexpected(found.error());
+    parts.insert(parts.end(), found->begin(), found->end());
+  }
+  return parts;
+}
+
+bool MayBeTooLong(const Failure& failure) { return failure.standing == Standing::kOdd || IsAboutLabel(failure.value); }
+
 }  // namespace
 
 Answer<std::vector<CK_OBJECT_HANDLE>> KeyTable::Search(const Session& s, const std::string& label, bool token_only) {
@@ -79,16 +91,25 @@ Answer<void> KeyTable::StoreLabel(const Session& s, const KeyPair& pair, const s
   if (label.size() <= kShortLabelBytes) return SetLabels(s, pair, before, label);
   const ShortForm form = Shorten(label);
   if (before.starts_with(form.stem)) return SetLabels(s, pair, before, form.label);
+  bool in_doubt = false;
   if (label.size() < refused_label_bytes_) {
     auto set = SetLabels(s, pair, before, label);
     // A general error counts as a refusal only if it repeats.
     if (!set && set.error().standing == Standing::kOdd) set = SetLabels(s, pair, before, label);
-    if (set || (set.error().standing != Standing::kOdd && !IsAboutLabel(set.error().value))) return set;
+    if (set || !MayBeTooLong(set.error())) return set;
+    in_doubt = set.error().standing == Standing::kOdd;
   }
   // The parts come first, so that a crash leaves no key that List cannot name.
   if (auto created = CreateParts(s, form); !created) return created;
   if (auto set = SetLabels(s, pair, before, form.label); !set) return set;
-  refused_label_bytes_ = std::min(refused_label_bytes_.load(), label.size());
+  bool refused = true;
+  if (in_doubt) {  // the HSM has just taken a label, so a passing fault is over
+    const auto again = SetLabels(s, pair, form.label, label);
+    if (again) return again;
+    refused = MayBeTooLong(again.error());
+    if (auto set = SetLabels(s, pair, label, form.label); !set) return set;  // one half may have changed
+  }
+  if (refused) refused_label_bytes_ = std::min(refused_label_bytes_.load(), label.size());
   return CreateParts(s, form);  // another replica may have found them unused meanwhile
 }
 
@@ -126,19 +147,17 @@ Answer<void> KeyTable::RemoveUnusedParts(Lane& lane, const std::string& label) {
   const auto s = lane.session();
   if (!s) return std::unexpected(s.error());
   std::unique_lock changing(changing_);
-  std::vector<CK_OBJECT_HANDLE> parts;
-  for (const std::string& part : form.parts) {
-    const auto found = FindStored(*s, part, true);
-    if (!found) return std::unexpected(found.error());
-    parts.insert(parts.end(), found->begin(), found->end());
-  }
+  auto parts = FindParts(*s, form);
   changing.unlock();
-  if (parts.empty()) return {};
+  if (!parts) return std::unexpected(parts.error());
+  if (parts->empty()) return {};
   auto used = HasKeyWithStem(*s, form.stem);
   if (!used) return std::unexpected(used.error());
   if (*used) return {};
   changing.lock();
-  auto destroyed = DestroyObjects(lane, parts);
+  parts = FindParts(*s, form);  // reading all labels is slow, so their handles may be those of other keys by now
+  if (!parts) return std::unexpected(parts.error());
+  auto destroyed = DestroyObjects(lane, *parts);
   changing.unlock();
   // A key may have got this head since the search.
   used = HasKeyWithStem(*s, form.stem);

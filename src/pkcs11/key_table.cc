@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t kMaxObjects = 1'000'000;
 // A copy goes on working when the key on the token was destroyed, by the HSM's own tools or with the whole token.
+// And an HSM may give the handle of a destroyed key to a new one.
 constexpr std::chrono::seconds kSeenFor{10};
 
 std::string Quoted(const std::string& label) { return "'" + Printable(label, 200) + "'"; }
@@ -70,15 +71,22 @@ Answer<KeyPtr> KeyTable::Get(Lane& lane, const std::string& label) {
     const std::scoped_lock changing(changing_);
     return Find(lane, label);
   }
-  if (key->in_use == key->on_token) return key;
   const MonoTime now = clock_.Mono();
   if (now - key->seen.load(std::memory_order_relaxed) < kSeenFor) return key;
-  key->seen.store(now, std::memory_order_relaxed);  // so that only one caller checks
+  // A copy cannot become another key, so only one caller checks.
+  if (key->in_use != key->on_token) key->seen.store(now, std::memory_order_relaxed);
   const auto s = lane.session();
   if (!s) return std::unexpected(s.error());
   // An error here ends the login. The search after the next login shows whether the key still exists.
-  if (const auto there = ReadAttributes(*s, key->on_token, {CKA_CLASS}); !there) return std::unexpected(there.error());
-  return key;
+  const auto there = ReadAttributes(*s, key->on_token, {CKA_LABEL, CKA_ID});
+  if (!there) return std::unexpected(there.error());
+  if (IsStoredFormOf(there->at(0), label) && there->at(1) == key->id) {
+    key->seen.store(now, std::memory_order_relaxed);
+    return key;
+  }
+  const std::scoped_lock changing(changing_);
+  Forget(label);
+  return Find(lane, label);
 }
 
 Answer<KeyPtr> KeyTable::Find(Lane& lane, const std::string& label) {
@@ -105,11 +113,14 @@ Answer<std::vector<CK_OBJECT_HANDLE>> KeyTable::ObjectsWithLabel(const Session& 
     const std::scoped_lock lock(mutex_);
     if (const auto listed = listed_.find(label); listed != listed_.end()) pair = listed->second;
   }
-  // Another process may have renamed or destroyed it since.
-  if (pair.secret != CK_INVALID_HANDLE) {
-    if (const auto read = ReadAttributes(s, pair.secret, {CKA_LABEL}); read && IsStoredFormOf(read->front(), label))
-      return pair.open == CK_INVALID_HANDLE ? std::vector{pair.secret} : std::vector{pair.secret, pair.open};
-  }
+  // Another process may have renamed or destroyed either half since.
+  std::vector objects{pair.secret, pair.open};
+  std::erase(objects, CK_OBJECT_HANDLE{CK_INVALID_HANDLE});
+  const auto has_label = [&](CK_OBJECT_HANDLE object) {
+    const auto read = ReadAttributes(s, object, {CKA_LABEL});
+    return read && IsStoredFormOf(read->front(), label);
+  };
+  if (!objects.empty() && std::ranges::all_of(objects, has_label)) return objects;
   // One search for all kinds of objects: SoftHSM opens each object's file, whatever is asked for.
   return Search(s, label, true);
 }

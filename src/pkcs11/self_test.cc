@@ -28,7 +28,7 @@ std::optional<TrialKey> FindExistingKey(const Session& s, KeyType type) {
     const auto read = ReadAttributes(s, object, {CKA_LABEL});
     const std::string label = read ? read->front() : "";
     if (!label.starts_with("rempart") || label.contains("staged") || label.starts_with(kCheckPrefix)) continue;
-    found = TrialKey{.pair = {.secret = object}, .temporary = aes && label == kTokenTrialLabel};
+    found = TrialKey{.pair = {.secret = object}};
     if (label.starts_with("rempart-")) break;
   }
   return found;
@@ -52,6 +52,16 @@ Answer<TrialKey> GetTrialKey(const Session& s, KeyType type, TokenWarning& warni
   return TrialKey{*made, type != KeyType::kAes256};
 }
 
+// Somebody else may have destroyed the key, and an HSM may give its handle to the next new one.
+void ReleaseTrialKey(const Session& s, const TrialKey& key) {
+  for (const CK_OBJECT_HANDLE object : {key.pair.secret, key.pair.open}) {
+    if (!key.temporary || object == CK_INVALID_HANDLE) continue;
+    const auto read = ReadAttributes(s, object, {CKA_LABEL});
+    if (read && (read->front() == kTokenTrialLabel || read->front() == kSessionTrialLabel))
+      s.module->C_DestroyObject(s.handle, object);
+  }
+}
+
 Answer<void> TestEncryption(const Session& s, const Session& spare, CK_OBJECT_HANDLE key, IvSource source) {
   const std::string text = "rempart tries the HSM out";
   std::string iv(kIvBytes, '\0');
@@ -72,7 +82,7 @@ Answer<void> TestSigning(const Session& s, TokenWarning& warning) {
   if (!key && key.error().error.reason == kHsmFull) return {};  // it has no signing key, and its AES keys must work
   if (!key) return std::unexpected(key.error());
   const auto signature = SignDigest(s, key->pair.secret, std::string(32, 'd'));
-  if (key->temporary) DestroyPair(s, key->pair);
+  ReleaseTrialKey(s, *key);
   if (!signature) return std::unexpected(signature.error());
   return {};
 }

@@ -13,12 +13,14 @@ namespace rempart::pkcs11 {
 
 struct TrialKey {
   KeyPair pair;
-  bool temporary = false;  // destroy it after its last use
+  bool temporary = false;  // this login created it, and must destroy it
 };
 
 // Returns a key for tests. That is a new session key; where the HSM is full or has none, one of Rempart's existing
 // keys; failing that, a new key on the token.
 Answer<TrialKey> GetTrialKey(const Session& session, KeyType type, TokenWarning& warning);
+// Destroys a temporary key, if its handles are still its own. Best effort.
+void ReleaseTrialKey(const Session& session, const TrialKey& key);
 // Close `spare` afterwards: an operation that it rejected may stay open.
 Answer<void> TestEncryption(const Session& session, const Session& spare, CK_OBJECT_HANDLE key, IvSource iv);
 Answer<void> TestSigning(const Session& session, TokenWarning& warning);

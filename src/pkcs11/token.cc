@@ -173,6 +173,12 @@ Status CheckLabel(const std::string& label) {
   return Fail(Error::Invalid("a key's label must have 1 to " + std::to_string(kMaxAttribute) + " bytes"));
 }
 
+// Names what may take more room than KeyTable::HasRoom tries: an RSA key, or the parts of a long label. Otherwise "".
+std::string LargeNeed(const std::string& label, std::size_t rsa_bits) {
+  if (rsa_bits != 0) return std::to_string(rsa_bits);
+  return label.size() > kShortLabelBytes ? Shorten(label).stem : "";
+}
+
 class ModuleToken final : public Token {
  public:
   explicit ModuleToken(std::shared_ptr<Engine> engine) : engine_(std::move(engine)) {}
@@ -182,9 +188,11 @@ class ModuleToken final : public Token {
 
   Status Make(const std::string& label, KeyType type) override {
     if (Status fits = CheckLabel(label); !fits) return fits;
+    if (Status free = CheckSessionsFor(type); !free) return free;
     // Not retried: the key may have been created before the connection was lost.
-    return Ask<void>([&engine = *engine_, label, type](Lane& lane) { return engine.keys.Make(lane, label, type); },
-                     false, RsaBits(type) == 0 ? engine_->options.deadline : engine_->options.rsa_deadline);
+    const auto make = [&engine = *engine_, label, type](Lane& lane) { return engine.keys.Make(lane, label, type); };
+    const Duration longest = RsaBits(type) == 0 ? engine_->options.deadline : engine_->options.rsa_deadline;
+    return NoteRoom(LargeNeed(label, RsaBits(type)), Ask<void>(make, false, longest));
   }
 
   Status Stage(const std::string& label, KeyType type) override {
@@ -192,14 +200,15 @@ class ModuleToken final : public Token {
     const bool rsa = RsaBits(type) != 0;
     if (rsa && label.size() > kShortLabelBytes)
       return Fail(Error::Invalid("an RSA key is staged under a label of at most 127 bytes"));
-    if (rsa) return StageRsa(label, type);
-    return Ask<void>([&engine = *engine_, label, type](Lane& lane) { return engine.keys.Stage(lane, label, type); },
-                     false);
+    if (Status free = CheckSessionsFor(type); !free) return free;
+    const auto stage = [&engine = *engine_, label, type](Lane& lane) { return engine.keys.Stage(lane, label, type); };
+    return NoteRoom(LargeNeed(label, RsaBits(type)), rsa ? StageRsa(label, type) : Ask<void>(stage, false));
   }
 
   Status Rename(const std::string& from, const std::string& to) override {
     if (Status fits = CheckLabel(to); !fits) return fits;
-    return Ask<void>([&engine = *engine_, from, to](Lane& lane) { return engine.keys.Rename(lane, from, to); }, false);
+    const auto rename = [&engine = *engine_, from, to](Lane& lane) { return engine.keys.Rename(lane, from, to); };
+    return NoteRoom(LargeNeed(to, 0), Ask<void>(rename, false));
   }
 
   Status Destroy(const std::string& label) override {
@@ -336,9 +345,31 @@ class ModuleToken final : public Token {
 
   Duration Stuck() override { return engine_->workers.Stuck(); }
   std::string Warning() override { return engine_->login.warning().Text(); }
-  TokenLimits Limits() override { return {engine_->login.max_sessions(), engine_->keys.uses_short_labels()}; }
+  TokenLimits Limits() override { return {engine_->workers.SessionLimit(), engine_->keys.uses_short_labels()}; }
 
  private:
+  Status NoteRoom(const std::string& need, Status stored) {
+    if (need.empty()) return stored;
+    if (stored) {
+      engine_->login.warning().NoteRoom(need);
+    } else if (stored.error().reason == kHsmFull) {
+      engine_->login.warning().NoteNoRoom(need, engine_->clock.Mono());
+    }
+    return stored;
+  }
+
+  Status CheckSessionsFor(KeyType type) {
+    constexpr int kSessionsForRsa = 3;  // the login, the generation, and all other calls
+    const auto too_few = [](int sessions) { return sessions > 0 && sessions < kSessionsForRsa; };
+    if (RsaBits(type) == 0 || (!too_few(engine_->options.sessions) && !too_few(Limits().sessions))) return {};
+    Error error = Error::Invalid(
+        "the HSM does not support new RSA keys with fewer than 3 sessions, because generating one would block all "
+        "other keys: give this process more sessions, in the HSM and in --hsm-sessions (chart value "
+        "keys.hsm.sessions)");
+    error.reason = kUnsupported;
+    return Fail(std::move(error));
+  }
+
   Status StageRsa(const std::string& label, KeyType type) {
     const std::shared_ptr<Engine> engine = engine_;
     const auto given_up = std::make_shared<std::atomic<bool>>(false);

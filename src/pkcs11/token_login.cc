@@ -99,7 +99,7 @@ Answer<void> TokenLogin::Begin() {
 }
 
 void TokenLogin::Close() {
-  if (own_key_.temporary) DestroyPair(keeper_, own_key_.pair);
+  ReleaseTrialKey(keeper_, own_key_);
   own_key_ = {};
   keeper_ = {};
   if (std::exchange(initialized_, false)) module_->C_Finalize(nullptr);  // closes all sessions

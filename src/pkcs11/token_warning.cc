@@ -9,6 +9,7 @@ namespace rempart::pkcs11 {
 namespace {
 
 constexpr std::chrono::seconds kAskHsmEvery{10};
+constexpr std::chrono::hours kUnmetNeedCounts{1};
 
 bool IsBelowFivePercent(CK_ULONG free, CK_ULONG total) {
   return total != CK_UNAVAILABLE_INFORMATION && free < total / 20;
@@ -44,19 +45,31 @@ bool TokenWarning::full() const {
   return full_;
 }
 
+void TokenWarning::NoteNoRoom(const std::string& need, MonoTime now) {
+  const std::scoped_lock lock(mutex_);
+  unmet_[need] = now;
+}
+
+void TokenWarning::NoteRoom(const std::string& need) {
+  const std::scoped_lock lock(mutex_);
+  unmet_.erase(need);
+}
+
 bool TokenWarning::TakeTurn(MonoTime now) {
   const std::scoped_lock lock(mutex_);
   if (now < next_turn_) return false;
   next_turn_ = now + kAskHsmEvery;
+  std::erase_if(unmet_, [&](const auto& need) { return now - need.second >= kUnmetNeedCounts; });
   return true;
 }
 
 std::string TokenWarning::Text() const {
   const std::scoped_lock lock(mutex_);
   std::string text(PinWarning(flags_));
-  if (!full_ && !low_on_memory_) return text;
+  const bool full = full_ || !unmet_.empty();
+  if (!full && !low_on_memory_) return text;
   if (!text.empty()) text += "; ";
-  text += full_ ? "the HSM is full, so no key can be created or rotated: " : "the HSM is over 95% full: ";
+  text += full ? "the HSM is full, so creating or rotating keys fails: " : "the HSM is over 95% full: ";
   return text + std::string(kHowToFreeRoom);
 }
 

@@ -3,6 +3,7 @@
 
 #include <p11-kit/pkcs11.h>
 
+#include <map>
 #include <mutex>
 #include <string>
 
@@ -16,16 +17,20 @@ class TokenWarning {
   void NoteInfo(const CK_TOKEN_INFO& info);
   void SetFull(bool full);
   bool full() const;
+  // For a `need` that takes more room than the test that ends SetFull. The warning lasts until it fits, or for an hour.
+  void NoteNoRoom(const std::string& need, MonoTime now);
+  void NoteRoom(const std::string& need);
   // Returns true once in ten seconds: the caller then asks the HSM again.
   bool TakeTurn(MonoTime now);
   std::string Text() const;
 
  private:
   mutable std::mutex mutex_;
-  CK_FLAGS flags_ = 0;          // guarded by mutex_
-  bool full_ = false;           // guarded by mutex_
-  bool low_on_memory_ = false;  // guarded by mutex_
-  MonoTime next_turn_{};        // guarded by mutex_
+  CK_FLAGS flags_ = 0;                     // guarded by mutex_
+  bool full_ = false;                      // guarded by mutex_
+  bool low_on_memory_ = false;             // guarded by mutex_
+  MonoTime next_turn_{};                   // guarded by mutex_
+  std::map<std::string, MonoTime> unmet_;  // when each need last failed; guarded by mutex_
 };
 
 }  // namespace rempart::pkcs11

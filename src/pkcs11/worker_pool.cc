@@ -17,6 +17,8 @@ constexpr std::chrono::microseconds kQuick{200};
 constexpr std::chrono::milliseconds kFirstPoll{1};
 constexpr std::chrono::milliseconds kStuck{100};
 constexpr std::chrono::seconds kAskForMoreSessions{10};  // other processes may have closed theirs
+// Longer, because callers that respect the limit cause no further refusal.
+constexpr std::chrono::minutes kRefusedSessionCounts{10};
 constexpr std::chrono::seconds kLockedPause{30};  // between logins, if only a login shows that the user is locked
 
 thread_local bool may_hang = false;
@@ -92,6 +94,11 @@ Status WorkerPool::Do(const std::shared_ptr<Call>& call) {
 Duration WorkerPool::Stuck() {
   const Lock lock(mutex_);
   return CanWork() ? Duration(0) : clock_.Mono() - moved_;
+}
+
+int WorkerPool::SessionLimit() {
+  const Lock lock(mutex_);
+  return clock_.Mono() < forget_granted_at_ ? granted_sessions_ : login_.max_sessions();
 }
 
 // The caller polls whether its call has started. If the running workers are blocked in the module, it wakes another.
@@ -236,6 +243,8 @@ bool WorkerPool::LowerLimit() {
   const int others = inside_ + static_cast<int>(lanes_.size());
   limit_ = std::clamp(others, 1, limit_);
   raise_limit_at_ = moved_ + kAskForMoreSessions;
+  granted_sessions_ = limit_ + 1;
+  forget_granted_at_ = moved_ + kRefusedSessionCounts;
   return others > 0;
 }
 

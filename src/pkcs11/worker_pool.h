@@ -68,6 +68,8 @@ class WorkerPool {
 
   // See Token::Stuck.
   Duration Stuck();
+  // Returns the sessions that the token names as its limit, or fewer if it has recently refused one. 0 if neither.
+  int SessionLimit();
 
  private:
   enum class State {
@@ -113,6 +115,8 @@ class WorkerPool {
   Duration usual_{0};  // moving average of a call's duration
   int limit_;          // of concurrent calls: AllowedCalls, or fewer after the HSM refused a session
   MonoTime raise_limit_at_{};
+  int granted_sessions_ = 0;  // when the HSM last refused one
+  MonoTime forget_granted_at_{};
   int failed_ = 0;   // consecutive logins on which nothing worked
   int inside_ = 0;   // threads that are in the module
   int threads_ = 0;  // worker threads that have not exited

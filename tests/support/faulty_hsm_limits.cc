@@ -1,6 +1,7 @@
 #include "tests/support/faulty_hsm_limits.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdlib>
 #include <fstream>
 #include <mutex>
@@ -17,6 +18,8 @@ using Attributes = std::vector<CK_ATTRIBUTE>;
 const CK_FUNCTION_LIST* real = nullptr;
 std::mutex counting;    // held from counting objects or sessions until one is added
 CK_ULONG sessions = 0;  // guarded by counting
+
+std::atomic<CK_ULONG> flaky_labels = 0;  // since C_Initialize
 
 struct Limit {
   CK_ULONG number = 0;
@@ -92,6 +95,8 @@ CK_RV CopyObject(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUT
 
 CK_RV SetAttributeValue(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE* given, CK_ULONG count) {
   Attributes changes = Copy(given, count);
+  if (const auto flaky = Read("flaky-label"); flaky && given->ulValueLen > 127 && ++flaky_labels <= flaky->number)
+    return CKR_GENERAL_ERROR;
   const CK_RV code = LimitLabel(changes);
   return code != CKR_OK ? code : real->C_SetAttributeValue(session, object, changes.data(), count);
 }
@@ -129,6 +134,7 @@ CK_RV CloseSession(CK_SESSION_HANDLE session) {
 CK_RV Finalize(void* reserved) {
   const std::scoped_lock lock(counting);
   sessions = 0;
+  flaky_labels = 0;
   return real->C_Finalize(reserved);
 }
 

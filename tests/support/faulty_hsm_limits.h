@@ -2,6 +2,7 @@
 //   hardware                 the slot has CKF_HW_SLOT
 //   max-label BYTES [CODE]   longer labels are refused, also in searches; default CKR_ATTRIBUTE_VALUE_INVALID
 //   truncate-label BYTES     longer labels are truncated, without an error
+//   flaky-label N            the first N changes to a label over 127 bytes fail with CKR_GENERAL_ERROR
 //   max-objects N [CODE]     token and session objects together; default CKR_DEVICE_MEMORY
 //   max-sessions N           CK_TOKEN_INFO names the limit
 //   hidden-max-sessions N    only CKR_SESSION_COUNT shows it. FILE.calls gets a line for each of these

@@ -1,12 +1,15 @@
 // A Token on HSMs with the limits that vendors document.
 #include <gmock/gmock.h>
 
+#include <array>
 #include <map>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "src/pkcs11/key_trial.h"
+#include "src/pkcs11/module.h"
+#include "src/pkcs11/objects.h"
 #include "src/pkcs11/short_labels.h"
 #include "tests/unit/pkcs11/limited_hsm.h"
 
@@ -38,6 +41,7 @@ TEST_P(LifeCycle, CreatesUsesRotatesRestartsAndDestroys) {
       {TenantLabel("aes256-gcm", 1), {KeyType::kAes256}}, {TenantLabel("aes256-gcm", 2), {KeyType::kAes256}},
       {TenantLabel("ecdsa-p256", 1), {KeyType::kEcP256}}, {TenantLabel("ecdsa-p256", 2), {KeyType::kEcP256}},
       {TenantLabel("hmac", 1), {KeyType::kHmac}},         {TenantLabel("rsa-2048", 1), {KeyType::kRsa2048}}};
+  if (std::string_view(GetParam()).contains("sessions 2")) versions.erase(TenantLabel("rsa-2048", 1));  // needs 3
   std::vector<std::string> labels;
   for (auto& [label, version] : versions) {
     ASSERT_TRUE(Works(token_->Stage("rempart-staged/1", version.type)));
@@ -66,6 +70,64 @@ INSTANTIATE_TEST_SUITE_P(Limits, LifeCycle,
                                          "max-objects 10", "max-sessions 2", "hidden-max-sessions 2", "max-find 64",
                                          "no-session-keys", "no-secret-id",
                                          "max-label 127\nmax-objects 15\nhidden-max-sessions 2\nno-secret-id"));
+
+class ReusedHandles : public test::LimitedHsm {
+ protected:
+  // To the Token, this is as if another replica had destroyed the object, and a new one had got its handle.
+  void Replace(const std::string& label, CK_OBJECT_CLASS kind, const std::string& other) const {
+    Session s{LoadModule(options_.module).value()};
+    std::array<CK_SLOT_ID, 4> slots{};
+    CK_ULONG count = slots.size();
+    ASSERT_EQ(s.module->C_GetSlotList(CK_TRUE, slots.data(), &count), CKR_OK);
+    ASSERT_EQ(s.module->C_OpenSession(slots[0], CKF_SERIAL_SESSION | CKF_RW_SESSION, nullptr, nullptr, &s.handle),
+              CKR_OK);
+    Template wanted, change;
+    wanted.Add(CKA_LABEL, label).Add(CKA_CLASS, kind);
+    change.Add(CKA_LABEL, other).Add(CKA_ID, other);
+    const CK_OBJECT_HANDLE object = FindObjects(s, wanted, 1).value().at(0);
+    EXPECT_EQ(s.module->C_SetAttributeValue(s.handle, object, change.data(), change.size()), CKR_OK);
+    s.module->C_CloseSession(s.handle);
+  }
+};
+
+TEST_F(ReusedHandles, TheSelfTestDestroysNoOtherKey) {
+  Limit("no-session-keys");
+  ASSERT_TRUE(Works(Open()));
+  Replace("rempart-self-test", CKO_SECRET_KEY, "rempart/tenant");
+  ASSERT_TRUE(Works(Open()));
+  EXPECT_THAT(token_->List("").value(), ElementsAre("rempart/tenant"));
+}
+
+TEST_F(ReusedHandles, TheSelfTestKeyOfAnotherProcessStays) {
+  ASSERT_TRUE(Works(Open()));
+  ASSERT_TRUE(Works(token_->Make("rempart-self-test", KeyType::kAes256)));
+  Limit("no-session-keys");
+  ASSERT_TRUE(Works(Open()));
+  token_.reset();
+  EXPECT_EQ(Objects(), 1);
+}
+
+TEST_F(ReusedHandles, ALabelStopsUsingAnotherKey) {
+  Limit("");
+  ASSERT_TRUE(Works(Open()));
+  ASSERT_TRUE(Works(token_->Make("mine", KeyType::kAes256)));
+  ASSERT_TRUE(Works(token_->Encrypt("mine", "text", "")));
+  Replace("mine", CKO_SECRET_KEY, "theirs");
+  clock_.Advance(seconds(11));
+  const auto sealed = token_->Encrypt("mine", "text", "");
+  ASSERT_FALSE(sealed);
+  EXPECT_EQ(sealed.error().kind, ErrorKind::kNotFound);
+}
+
+TEST_F(ReusedHandles, DestroySparesThePublicKeyOfAnotherPair) {
+  Limit("");
+  ASSERT_TRUE(Works(Open()));
+  ASSERT_TRUE(Works(token_->Make("mine", KeyType::kEcP256)));
+  Replace("mine", CKO_PUBLIC_KEY, "theirs");
+  (void)token_->Destroy("mine");  // half a pair counts as not found
+  EXPECT_FALSE(token_->Has("mine").value());
+  EXPECT_EQ(Objects(), 1);
+}
 
 using FullHsm = test::LimitedHsm;
 
@@ -124,6 +186,27 @@ TEST_F(FullHsm, WarnsUntilThereIsRoom) {
   EXPECT_EQ(Objects(), 2);
 }
 
+TEST_F(FullHsm, WarnsWhileOnlySmallerKeysFit) {
+  const auto warning_after = [this](Duration time) {
+    clock_.Advance(time);
+    EXPECT_TRUE(Works(token_->Probe()));
+    return token_->Warning();
+  };
+  Limit("max-label 127\nmax-objects 3");
+  ASSERT_TRUE(Works(Open()));
+  ASSERT_FALSE(token_->Make(TenantLabel("aes", 1), KeyType::kAes256));
+  Limit("max-label 127");
+  EXPECT_THAT(warning_after(seconds(11)), HasSubstr("the HSM is full"));
+  ASSERT_TRUE(Works(token_->Make(TenantLabel("aes", 1), KeyType::kAes256)));
+  EXPECT_EQ(warning_after(seconds(11)), "");
+
+  Limit("max-objects 1");
+  ASSERT_FALSE(token_->Stage("rsa", KeyType::kRsa2048));
+  Limit("");
+  EXPECT_THAT(warning_after(seconds(11)), HasSubstr("the HSM is full"));
+  EXPECT_EQ(warning_after(seconds(3600)), "");
+}
+
 using LongLabels = test::LimitedHsm;
 
 TEST(ShortForm, FitsAndExpandsForEverySize) {
@@ -159,6 +242,15 @@ TEST_F(LongLabels, AreStoredAsTheyAreWhereTheHsmTakesThem) {
   hsm_.Fail("fail 0x30 C_SetAttributeValue");
   EXPECT_FALSE(token_->Make(TenantLabel("aes", 2), KeyType::kAes256));
   EXPECT_FALSE(token_->Limits().short_labels) << "a broken connection is no limit";
+}
+
+TEST_F(LongLabels, SurviveTwoGeneralErrors) {
+  Limit("flaky-label 2");
+  ASSERT_TRUE(Works(Open()));
+  ASSERT_TRUE(Works(token_->Make(TenantLabel("ec", 1), KeyType::kEcP256)));
+  EXPECT_FALSE(token_->Limits().short_labels);
+  EXPECT_TRUE(Works(token_->Destroy(TenantLabel("ec", 1))));
+  EXPECT_EQ(Objects(), 0);
 }
 
 TEST_F(LongLabels, OfBothFormsWorkSideBySide) {
@@ -270,6 +362,7 @@ TEST_F(Sessions, ACallWaitsForASessionAndMoreAreOpenedLater) {
   AwaitCalls("CKR_SESSION_COUNT", 1);
   Limit("");
   callers.clear();
+  EXPECT_EQ(token_->Limits().sessions, 2);
   clock_.Advance(seconds(11));
   encrypt();
   Limit("hang C_EncryptInit");
@@ -290,6 +383,18 @@ TEST_F(Sessions, CallersThatNeverPauseDoNotStarveAnother) {
     });
   }
   for (int i = 0; i < 50; ++i) EXPECT_TRUE(Works(token_->Encrypt("key", "quiet", "")));
+}
+
+TEST_F(Sessions, TheOnlyFreeOneGeneratesNoRsaKey) {
+  for (const bool named : {true, false}) {
+    Limit(named ? "max-sessions 2" : "");
+    options_.sessions = named ? 0 : 2;
+    ASSERT_TRUE(Works(Open()));
+    const Status staged = token_->Stage("rsa", KeyType::kRsa2048);
+    ASSERT_FALSE(staged);
+    EXPECT_EQ(staged.error().reason, kUnsupported);
+    EXPECT_THAT(staged.error().message, HasSubstr("--hsm-sessions"));
+  }
 }
 
 TEST_F(Sessions, TooFewAreAnErrorThatNamesTheSetting) {

@@ -235,8 +235,8 @@ class InventoryTaker {
       case CopyIs::kUnreadable:
         break;
     }
-    return {compressed.name, compressed.replica, kSkipped,
-            "cannot be compared with " + plain + ", which was read instead"};
+    return {compressed.name, compressed.replica, kUnknown,
+            "cannot be compared with " + plain + ", which was read instead: replace or remove the damaged file"};
   }
 
   // The segment that `path` is a copy of by its name, such as NAME.differs or NAME.bak; "" for none.

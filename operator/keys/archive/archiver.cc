@@ -305,7 +305,11 @@ Result<std::vector<std::pair<std::string, ArchiveFile>>> Archiver::StorePublicKe
     if (!file) return Fail(file.error());
     auto object = Store(name, *file, stop);
     if (!object) return Fail(object.error());
-    stored.emplace_back(*std::move(object), *std::move(file));
+    if (object->created && !progress_.archived.empty()) {
+      log::Warn("the bucket lacked a public key; checking all segments on the volume again", {{"file", name}});
+      progress_.archived.clear();
+    }
+    stored.emplace_back(std::move(object->key), *std::move(file));
   }
   return stored;
 }
@@ -331,7 +335,7 @@ Status Archiver::CheckBucket(const std::stop_token& stop) {
   return {};
 }
 
-Result<std::string> Archiver::Store(const std::string& path, const ArchiveFile& file, const std::stop_token& stop) {
+Result<BucketObject> Archiver::Store(const std::string& path, const ArchiveFile& file, const std::stop_token& stop) {
   return StoreInBucket(*options_.bucket, options_.region + "/" + id_,
                        fmt::format("replica-{}/{}", options_.replica, path), file.content(), stop);
 }

@@ -27,6 +27,7 @@ namespace rempart::keys {
 
 class ArchiveFile;
 class ArchiveFolder;
+struct BucketObject;
 
 struct ArchiverOptions {
   std::string state_dir;  // has the folder ledger/ and the public keys
@@ -88,7 +89,7 @@ class Archiver {
   Status Archive(const ArchiveFolder& folder, const std::string& name, bool prune, const std::stop_token& stop);
   Result<std::vector<std::pair<std::string, ArchiveFile>>> StorePublicKeys(const std::stop_token& stop);
   Status CheckBucket(const std::stop_token& stop);
-  Result<std::string> Store(const std::string& path, const ArchiveFile& file, const std::stop_token& stop);
+  Result<BucketObject> Store(const std::string& path, const ArchiveFile& file, const std::stop_token& stop);
 
   const ArchiverOptions options_;
   Clock& clock_;

@@ -41,8 +41,8 @@ Result<bool> StoreAt(s3::Bucket& bucket, const std::string& key, const s3::Conte
 
 }  // namespace
 
-Result<std::string> StoreInBucket(s3::Bucket& bucket, const std::string& ledger, const std::string& path,
-                                  const s3::Content& content, const std::stop_token& stop) {
+Result<BucketObject> StoreInBucket(s3::Bucket& bucket, const std::string& ledger, const std::string& path,
+                                   const s3::Content& content, const std::stop_token& stop) {
   std::string key = ledger + "/" + path;
   auto created = StoreAt(bucket, key, content, stop);
   if (!created && created.error().kind == ErrorKind::kConflict) {
@@ -56,7 +56,7 @@ Result<std::string> StoreInBucket(s3::Bucket& bucket, const std::string& ledger,
     }
   }
   if (!created) return Fail(std::move(created).error());
-  return key;
+  return BucketObject{std::move(key), *created};
 }
 
 Result<bool> CheckBucketTakesWrites(s3::Bucket& bucket, const std::string& stored, const std::string& unused,

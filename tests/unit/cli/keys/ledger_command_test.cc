@@ -126,7 +126,8 @@ TEST_F(LedgerCommandTest, ReadsCompressedSegmentsAndPrefersPlainOnes) {
   const std::string plain_output = Run().output;
   const std::string compressed = *zstd::Compress(*ReadFile(dir / name, 100'000));
   dir.Write(name + ".zst", compressed.substr(0, compressed.size() / 2));
-  EXPECT_THAT(Run().output, AllOf(StartsWith(plain_output), HasSubstr("not verified   " + dir / name + ".zst")));
+  EXPECT_EQ(Run().exit_code, 2) << "it may have more records than the plain file";
+  EXPECT_THAT(Run().output, HasSubstr(dir / name + ".zst cannot be compared"));
   dir.Remove(name);
   EXPECT_EQ(Run().exit_code, 2) << "a truncated frame cannot be read";
   dir.Write(name + ".zst", compressed);

@@ -284,6 +284,16 @@ TEST_F(BucketCheck, AddsNothingToAWriteOnceBucketAndReplacesAnExpiredKey) {
   EXPECT_THAT(bucket_->objects, ElementsAre(Pair(KeyObject(), "key")));
 }
 
+TEST_F(BucketCheck, RefillsAnEmptiedBucket) {
+  WriteSegments();
+  Start(bucket_);
+  RunFor(2min);
+  const auto before = std::exchange(bucket_->objects, {});
+  ASSERT_EQ(before.size(), 3);
+  RunFor(2min);
+  EXPECT_EQ(bucket_->objects, before);
+}
+
 TEST_F(BucketCheck, WritesOnceADayToAServerThatKeepsTrials) {
   WriteQuietLedger();
   bucket_->keeps_trials = true;

@@ -221,10 +221,12 @@ std::optional<Refusal> EvaluateUnreportedAddress(const AccessSnapshot& snapshot,
           : Say(snapshot.language,
                 "the login comes from {}, which is not in status.podIPs of the pod {}: try again, since the kubelet "
                 "reports a new address only after the pod has restarted. If this lasts, the token is another pod's, "
-                "or the network hides pod addresses (SNAT)",
+                "or the network hides pod addresses (SNAT): in that case, run the key service with "
+                "--check-addresses=false",
                 "la connexion vient de {}, qui n'est pas dans status.podIPs du pod {} : réessayez, car le kubelet ne "
                 "publie une nouvelle adresse qu'après le redémarrage du pod. Si cela dure, le jeton est celui d'un "
-                "autre pod, ou le réseau cache les adresses des pods (SNAT)",
+                "autre pod, ou le réseau cache les adresses des pods (SNAT) : dans ce cas, lancez le service de clés "
+                "avec --check-addresses=false",
                 Named(peer), name));
   error.retry_after = kRetryLoginAfter;
   return Refuse(Reason::kOtherAddress, std::move(error));

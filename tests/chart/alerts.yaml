@@ -286,6 +286,9 @@ alerts:
   RempartKMSPluginUnhealthy:
     fires: [{kms-1 rempart_kms_healthy: 0+0x90, kms-1 rempart_kms_current_version: 0+0x90}]
     quiet: [{kms-1 rempart_kms_healthy: 1 0 1x70}]
+  RempartKMSPluginAtRisk:
+    fires: [{kms-1 rempart_kms_at_risk: 1x90}]
+    quiet: [{kms-1 rempart_kms_at_risk: 1x5 0x70}]
   RempartKMSKeyVersionsDiffer:
     fires: [{kms-1 rempart_kms_current_version: 3x90}]
     quiet: [{kms-0 rempart_kms_current_version: 2x5 3x70, kms-1 rempart_kms_current_version: 2x6 3x70}]

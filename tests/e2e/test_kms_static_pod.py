@@ -26,9 +26,9 @@ CRICTL = """crictl() {
   if [ "$1" = exec ]; then $ctr tasks exec --exec-id "kms-$RANDOM$RANDOM" -- "${@:2}"; return; fi
   $ctr containers ls -q "labels.\\"io.kubernetes.container.name\\"==$4" | grep -Fxf <($ctr tasks ls | awk '$3 == "RUNNING" {print $1}') || true
 }"""
-FUNCTIONS = ("kms_id() {", "start_kms() { cp", "stop_kms() { rm", "rempart-keys() {")
+FUNCTIONS = ("kms_id() {", "start_kms() { cp", "stop_kms() { rm", "rempart-keys() {", "archive_kms() (", "back_up_kms() {")
 HOME = "/var/lib/kms-admin"  # the working directory of the node's shell
-BACK_UP = ("stop_kms", documented("-czf"), "start_kms")
+BACK_UP = (documented("&& back_up_kms"), "mv kms-token-*.tar.gz kms-token.tar.gz")
 RESTORE = (documented("former-token"), documented("-token -xzf"))
 
 
@@ -160,13 +160,13 @@ def test_refused_pin_and_required_ledger_are_repaired(cluster: RealCluster, inst
     pod = install(cluster.paris, REMPART_HSM_MODULE="/etc/rempart-kms/vendor.so", REMPART_REQUIRE_LEDGER="true")
     pod.shell(f"ln -s {MODULE} /etc/rempart-kms/vendor.so")
     pod.create_key()
-    pod.shell("stop_kms", documented("-czf"), "mv /etc/rempart-kms/pin .", "echo another-pin >/etc/rempart-kms/pin", "start_kms")
+    pod.shell(*BACK_UP, "stop_kms", "mv /etc/rempart-kms/pin .", "echo another-pin >/etc/rempart-kms/pin", "start_kms")
     pod.wait_for_error("refused the PIN")
     pod.shell("mv pin /etc/rempart-kms/")
     assert pod.states() == ["Current"]
 
     # The HSM refuses the right PIN for a while: here, because it has another token.
-    pod.shell("stop_kms", documented("-czf"), RESTORE[0], "start_kms", "echo another-pin >/etc/rempart-kms/other",
+    pod.shell(*BACK_UP, "stop_kms", RESTORE[0], "start_kms", "echo another-pin >/etc/rempart-kms/other",
               "rempart-keys prepare-token --hsm-pin-file /etc/rempart-kms/other")
     pod.wait_for_error("refused the PIN")
     pod.shell(*RESTORE)

@@ -239,6 +239,12 @@ keys:
   severity: critical
   summary: A KMS plugin cannot use its key.
   description: The API server of {{ $labels.instance }} stops writing Secrets after 3 minutes. Do not restart it.
+- alert: RempartKMSPluginAtRisk
+  expr: rempart_kms_at_risk{<kms>} == 1
+  for: 15m
+  severity: warning
+  summary: A KMS plugin's HSM or PIN file will cause a failure later.
+  description: Run rempart-keys kms list on {{ $labels.instance }} for the cause and its fix, before you restart the plugin.
 - alert: RempartKMSKeyVersionsDiffer
   expr: max(rempart_kms_current_version{<kms>}) > min(rempart_kms_current_version{<kms>} > 0)
   for: 5m

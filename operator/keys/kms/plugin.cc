@@ -68,6 +68,7 @@ Plugin::Plugin(const PluginDeps& deps, PluginOptions options)
       options_(std::move(options)),
       healthy_(metrics_.GetGauge("rempart_kms_healthy", "1 if Status succeeds")),
       current_version_(metrics_.GetGauge("rempart_kms_current_version", "The key version that encrypts")),
+      at_risk_(metrics_.GetGauge("rempart_kms_at_risk", "1 if the HSM or the PIN file will cause a failure later")),
       catalog_(deps.token, deps.connect, options_.state_dir, options_.expected_key, deps.clock),
       recorder_(deps.open_ledger, deps.clock, deps.metrics),
       login_(deps.token, deps.clock) {
@@ -271,10 +272,24 @@ void Plugin::FlushRefusals(bool all) {
 void Plugin::Maintain() {
   catalog_.RefreshIfDue();
   (void)Check(kIdleProbeEvery);
+  CheckHsmWarning(false);
   ExportKeys();
   ForgetRestoredKeys();
   FlushRefusals(false);
   RecordChanges();
+}
+
+void Plugin::CheckHsmWarning(bool ask_now) {
+  std::unique_lock lock(mutex_);
+  const bool ask = status_.has_value() && (ask_now || clock_.Mono() >= ask_hsm_at_);
+  if (ask) ask_hsm_at_ = clock_.Mono() + kIdleProbeEvery;
+  lock.unlock();
+  if (ask) (void)token_.Probe();  // only this reads the token's flags; ProbeKey decides about health
+  const std::string warning = token_.Warning();
+  lock.lock();
+  at_risk_.Set(warning.empty() ? 0 : 1);
+  if (std::exchange(hsm_warning_, warning) != warning && !warning.empty())
+    log::Warn("the KMS plugin is at risk", {{"warning", warning}});
 }
 
 // No node sees another's token, so only Prometheus can tell that they differ.
@@ -356,6 +371,7 @@ Result<Json> Plugin::Run(const Command& command) {
     catalog_.Refresh();
   }
   (void)CheckStatus();
+  CheckHsmWarning(true);
   ExportKeys();
   ForgetRestoredKeys();
   RecordChanges();
@@ -389,12 +405,24 @@ Status Plugin::Apply(const Command& command, const Plan& plan) {
   for (const Label& planned : plan.create) {
     const std::string label = planned.text();
     if (planned.kind == Label::Kind::kKey) catalog_.NoteCreator(planned.id, options_.node);
-    if (const Status made = token_.Make(label, pkcs11::KeyType::kAes256); !made) {
+    if (const Status made = Create(command, planned); !made) {
       return Fail(Error::Transient(
           fmt::format("create {}: {}. It may exist anyway: see rempart-keys kms list", label, made.error().message)));
     }
   }
   return {};
+}
+
+// unretire ends an outage, so it must work on a full HSM: retire reserves its marker, under a label that ParseLabel
+// ignores. Renaming the retired marker would not do, since every plugin takes a lost marker for an older token.
+Status Plugin::Create(const Command& command, const Label& planned) {
+  const std::string spare = KeyLabelOf(planned.id) + "/spare";
+  if (command.verb == "retire" && options_.shared_token) {
+    Status reserved = token_.Make(spare, pkcs11::KeyType::kAes256);
+    if (!reserved && reserved.error().kind != ErrorKind::kConflict) return reserved;
+  }
+  if (command.verb == "unretire" && token_.Rename(spare, planned.text())) return {};
+  return token_.Make(planned.text(), pkcs11::KeyType::kAes256);
 }
 
 Json Plugin::Describe(const std::string& message) const {
@@ -418,6 +446,7 @@ Json Plugin::Describe(const std::string& message) const {
           {"healthy", ready.has_value()},
           {"problem", whole ? "" : Printable(whole.error().message, 2000)},
           {"ledgerProblem", ledger ? "" : Printable(ledger.error().message, 2000)},
+          {"hsmWarning", token_.Warning()},
           {"versions", std::move(versions)}};
 }
 

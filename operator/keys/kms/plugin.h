@@ -103,6 +103,8 @@ class Plugin {
   void FlushRefusals(bool all);
   void RecordChanges();
   Status Apply(const Command& command, const Plan& plan);
+  Status Create(const Command& command, const Label& planned);
+  void CheckHsmWarning(bool ask_now);
   void ExportKeys();
   void ForgetRestoredKeys();
   Counter Requests(const char* operation, const std::string& result);
@@ -116,7 +118,7 @@ class Plugin {
   Metrics& metrics_;
   const std::function<Result<std::vector<std::string>>()> list_nodes_;
   const PluginOptions options_;
-  const Gauge healthy_, current_version_;
+  const Gauge healthy_, current_version_, at_risk_;
   KeyCatalog catalog_;
   Recorder recorder_;
 
@@ -132,6 +134,8 @@ class Plugin {
   std::map<std::string, Refusals> refusals_;  // by operation, reason and key
   std::map<KeyId, MonoTime> refused_keys_;    // when each was last asked for
   std::set<KeyId> exported_keys_;
+  std::string hsm_warning_;
+  MonoTime ask_hsm_at_;
 };
 
 }  // namespace rempart::keys::kms

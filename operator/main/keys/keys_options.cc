@@ -100,6 +100,10 @@ std::optional<int> ParseOrdinal(std::string_view text) {
 
 }  // namespace
 
+bool IsSoftHsm(const std::string& module) {
+  return std::string_view(module).substr(module.rfind('/') + 1).starts_with("libsofthsm");
+}
+
 void AddHsmFlags(CLI::App& app, pkcs11::TokenOptions& hsm, std::string& pin_file, std::string& deadline) {
   app.add_option("--hsm-module", hsm.module, "PKCS#11 module of the HSM's vendor")
       ->envname("REMPART_HSM_MODULE")

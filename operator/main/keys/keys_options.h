@@ -15,6 +15,9 @@ namespace rempart {
 
 inline constexpr char kSoftHsmModule[] = "/usr/lib/softhsm/libsofthsm2.so";
 
+// Whether this is SoftHSM's module, by its file name: libsofthsm2.so or libsofthsm.so, in any folder or none.
+bool IsSoftHsm(const std::string& module);
+
 struct KeysOptions : DaemonOptions {
   std::string listen = ":8200";
   std::string certificate_file, certificate_key_file;

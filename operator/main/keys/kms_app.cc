@@ -19,6 +19,7 @@
 #include "operator/keys/kms/grpc/grpc_adapter.h"
 #include "operator/keys/kms/plugin.h"
 #include "operator/keys/model/key_label.h"
+#include "operator/main/keys/keys_options.h"
 #include "operator/main/keys/kms_options.h"
 #include "operator/main/keys/kms_socket.h"
 #include "src/base/log.h"
@@ -42,7 +43,6 @@ constexpr char kKmsRegionPrefix[] = "kms.";  // a node's ledger has the region k
 
 std::string AdminSocket(const KmsOptions& options) { return options.state_dir + "/admin.sock"; }
 std::string RefusedPinFile(const KmsOptions& options) { return options.state_dir + "/refused-pin"; }
-bool UsesSoftHsm(const KmsOptions& options) { return options.hsm.module.ends_with("/libsofthsm2.so"); }
 
 Result<std::vector<std::string>> ListKmsNodes(pkcs11::Token& token) {
   const std::string prefix = keys::LedgerKeyLabel(kKmsRegionPrefix);
@@ -92,13 +92,13 @@ struct LocalPlugin {
                {.state_dir = options.state_dir,
                 .node = options.node,
                 .require_ledger = options.require_ledger,
-                .shared_token = !UsesSoftHsm(options),
+                .shared_token = !IsSoftHsm(options.hsm.module),
                 .expected_key = options.expected_key}) {}
 
   // A refused PIN is not tried again, because that can lock an HSM. SoftHSM never locks, and there the cause may be a
   // wrong or half restored token that is about to be replaced.
   Status Connect(const KmsOptions& options, Clock& clock) {
-    if (UsesSoftHsm(options) && clock.Mono() >= retry_pin_at) {
+    if (IsSoftHsm(options.hsm.module) && clock.Mono() >= retry_pin_at) {
       retry_pin_at = clock.Mono() + kSoftHsmPinRetry;
       (void)unlink(RefusedPinFile(options).c_str());
     }
@@ -209,6 +209,7 @@ int PrintResult(const std::string& verb, const std::string& output, const Result
   }
   if (const std::string ledger = result->value("ledgerProblem", ""); !ledger.empty())
     complain("the ledger is unavailable: " + ledger);
+  if (const std::string hsm = result->value("hsmWarning", ""); !hsm.empty()) complain("warning: " + hsm);
   const std::string problem = result->value("problem", "");
   if (!problem.empty()) complain((result->value("healthy", false) ? "" : "the plugin is unhealthy: ") + problem);
   return verb == "list" && !problem.empty() ? 1 : 0;  // a change that was made must not be repeated

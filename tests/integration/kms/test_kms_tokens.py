@@ -4,7 +4,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import ledger
-from lib.kms_plugin import SEED, KmsPlugin
+from lib.kms_plugin import SEED, KmsPlugin, documented
+from lib.process import run
 from lib.softhsm import MODULE
 from lib.wait import wait_until
 
@@ -24,6 +25,63 @@ def test_serving_creates_no_key_and_init_does(plugin: KmsPlugin) -> None:
     key = plugin.initialize()
     plugin.wait_for_key(key)
     assert plugin.answer("Encrypt", SEED, b"uid")[1] == key.encode()
+
+
+def test_backup_saves_no_lost_token_and_overwrites_nothing(plugin: KmsPlugin) -> None:
+    def back_up(status: int, time: str) -> None:
+        lines = ["stop_kms() { :; }", "start_kms() { :; }", f'rempart-keys() {{ {plugin.program} "$@"; }}', f"date() {{ echo {time}; }}",
+                 *map(documented, ("archive_kms() (", "back_up_kms() {", "&& back_up_kms"))]
+        script = "\n".join(lines).replace("/var/lib/rempart-kms-token", str(plugin.tokens))
+        run("bash", "-c", f"PATH=/usr/bin:/bin\n{script}", env=plugin.env, cwd=plugin.folder, status=status)
+
+    plugin.initialize()
+    back_up(0, "first")
+    (archive,) = plugin.folder.glob("*.tar.gz")
+    saved = archive.read_bytes()
+    assert archive.stat().st_mode & 0o777 == 0o600
+    plugin.rotate()
+    back_up(1, "first")
+    plugin.tokens.rename(plugin.folder / "lost")
+    plugin.tokens.mkdir()
+    back_up(1, "later")
+    assert [one.read_bytes() for one in plugin.folder.glob("*.tar.gz")] == [saved]
+
+
+def test_softhsm_is_recognized_under_its_other_name() -> None:
+    first = KmsPlugin(plain=True)
+    first.initialize()
+    second = KmsPlugin(plain=True, node="b", token_of=first)
+    (second.folder / "libsofthsm.so").symlink_to(MODULE)
+    second.env["REMPART_HSM_MODULE"] = str(second.folder / "libsofthsm.so")
+    assert "is a copy" in second.failure("rotate")
+
+
+def test_locked_user_and_changed_pin_file_are_warnings(plugin: KmsPlugin) -> None:
+    def warning() -> str:
+        return json.loads(plugin.command("list", "-o", "json"))["hsmWarning"]
+
+    plugin.initialize()
+    plugin.start()
+    assert warning() == "" and "rempart_kms_at_risk 0" in plugin.get("/metrics")[1]
+    plugin.faults.write_text("token-flags 0x40000\n")
+    wait_until("the warning", lambda: "is locked" in warning(), interval=1)
+    assert "rempart_kms_at_risk 1" in plugin.get("/metrics")[1]
+    (plugin.folder / "pin").write_text("another\n")
+    assert "the PIN in use is no longer in" in run(plugin.program, "kms", "list", env=plugin.env).stderr
+
+
+def test_unretire_works_on_a_full_hsm(plugin: KmsPlugin) -> None:
+    first = plugin.initialize()
+    plugin.start()
+    ciphertext = plugin.answer("Encrypt", SEED, b"uid")[0]
+    plugin.rotate()
+    plugin.command("retire", 1, "--force")
+    plugin.stop()
+    plugin.faults.write_text("hardware\nmax-objects 1\n")
+    plugin.start()
+    plugin.command("unretire", 1)
+    assert [one["state"] for one in plugin.versions()] == ["DecryptOnly", "Current"]
+    assert plugin.answer("Decrypt", ciphertext, b"uid", first.encode()) == [SEED]
 
 
 def test_empty_wrong_and_older_tokens_fail_until_the_right_one_is_back(plugin: KmsPlugin) -> None:

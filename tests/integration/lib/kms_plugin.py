@@ -183,9 +183,10 @@ class KmsPlugin:
 
     def receive_token(self, source: "KmsPlugin") -> None:
         """Backs up the other node's token and adds it to this one, with the commands of docs/kms.md."""
-        for plugin, words in ((source, "-czf"), (self, "--skip-old-files")):
+        back_up = documented("-czf") + "\narchive_kms && mv kms-token-*.tar.gz kms-token.tar.gz"
+        for plugin, script in ((source, back_up), (self, documented("--skip-old-files"))):
             with plugin.stopped():
-                run("sh", "-c", documented(words).replace("/var/lib/rempart-kms-token", str(plugin.tokens)), cwd=self.folder)
+                run("sh", "-c", script.replace("/var/lib/rempart-kms-token", str(plugin.tokens)), cwd=self.folder)
 
     def copy_token(self, name: str) -> Path:
         return Path(shutil.copytree(self.tokens, self.folder / name))

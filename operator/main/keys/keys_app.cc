@@ -152,7 +152,7 @@ class KeysApp {
     return 1;
   }
 
-  bool HasEmbeddedHsm() const { return options_.hsm.module.ends_with("/libsofthsm2.so"); }
+  bool HasEmbeddedHsm() const { return IsSoftHsm(options_.hsm.module); }
 
   keys::AdminApi MakeAdminApi() {
     const auto has_tenant_keys = [this]() -> Result<bool> {

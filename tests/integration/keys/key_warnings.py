@@ -8,7 +8,8 @@ from lib.wait import wait_until
 
 def wait_for_warning(api: Api, service: KeyService, cause: str) -> str:
     """Returns the heartbeat's text, which `status` prints. Checks the metric and the alert, and that the service is still ready."""
-    metrics = wait_until("the metric", lambda: (text := service.metrics()) and f'rempart_keys_at_risk{{cause="{cause}"}} 1\n' in text and text or None)
+    wait_until("the metric", lambda: f'rempart_keys_at_risk{{cause="{cause}"}} 1\n' in service.metrics())
+    metrics = service.metrics()
     lease = api.wait_for("Lease", "rempart-keys-france-0", lambda one: one["metadata"]["annotations"].get("rempart.dev/warning"), NAMESPACE,
                          what="to have a warning")
     assert "RempartKeyServiceAtRisk" in firing_alerts(metrics, metrics, "keys")

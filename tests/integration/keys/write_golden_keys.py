@@ -7,7 +7,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from lib.api import Api, Objects
+from lib.api import Objects
 from lib.chart import NAMESPACE, RBAC_KINDS, render
 from lib.cluster import Cluster
 from lib.key_client import b64

@@ -15,7 +15,7 @@ from lib.api import Api
 from lib.bucket import ACCESS_KEY, Bucket
 from lib.key_client import b64
 from lib.key_service import KeyService
-from lib.net import create_certificate, free_port, http_get
+from lib.net import create_certificate, free_port
 from lib.paths import ROOT, optional_tool
 from lib.process import Env, Process, Result, run
 from lib.tenant_keys import AES, create_active_keys
@@ -81,13 +81,11 @@ def test_archive_uploads_prunes_and_survives_faults_of_a_real_bucket(bucket: Env
 def memory_bucket(stopped_service: KeyService) -> Iterator[Bucket]:
     with Bucket() as started:
         stopped_service.env |= started.env
-        stopped_service.flags["--metrics-addr"] = f"127.0.0.1:{free_port()}"
         yield started
 
 
 def archive_failures(service: KeyService) -> float:
-    metrics = http_get(int(str(service.flags["--metrics-addr"]).partition(":")[2]), "/metrics")[1]
-    return float(re.findall(r"^rempart_ledger_archive_failures_total (\S+)$", metrics, re.MULTILINE)[0])
+    return float(re.findall(r"^rempart_ledger_archive_failures_total (\S+)$", service.metrics(), re.MULTILINE)[0])
 
 
 def test_quiet_service_finds_wrong_credentials_at_start(api: Api, stopped_service: KeyService, memory_bucket: Bucket) -> None:

@@ -153,10 +153,10 @@ def test_dashboard_queries_only_series_that_exist(site: Installation, history: T
 
 
 def test_only_expected_alerts_are_active_and_leaving_enforce_adds_one(site: Installation, history: Times) -> None:
-    # The fixture has pods without a node selector, an attestation of an hour, and one replica of two. Checkpoints take a minute.
+    # The fixture has pods without a node selector, an attestation of an hour, one replica of two, and no backup. Checkpoints take a minute.
     # Alerts on violated checks stay pending for minutes after the failed self-test. The suite checks tests them.
     active = 'ALERTS{alertname!~"Rempart(LedgerNotSigned|KMSLedgerFailing|CheckViolated)", check!="placement"}'
-    expected = 'ALERTS{alertname=~"Rempart(Violations|AttestationExpiring|KeyServiceReplicaDown)"}'
-    site.wait_for(f"count({active}) == 3 and count({expected}) == 3")
+    expected = 'ALERTS{alertname=~"Rempart(Violations|AttestationExpiring|KeyServiceReplicaDown|KeysNotBackedUp)"}'
+    site.wait_for(f"count({active}) == 4 and count({expected}) == 4")
     site.api.patch("SovereignRegion", "france", {"spec": {"enforcement": "Audit"}})
     site.wait_for('ALERTS{alertname="RempartRegionLeftEnforce", region="france"}')

@@ -13,7 +13,6 @@ from lib import ledger
 from lib.api import Api
 from lib.key_client import KeyServiceError
 from lib.key_service import KeyService
-from lib.net import free_port, http_get
 from lib.supplier import custom_resource
 from lib.tenant_keys import AES, create_active_keys, set_pod_address
 from lib.wait import wait_until
@@ -31,7 +30,7 @@ def proxy(api: Api, service_kubeconfig: Path) -> Iterator[LateWatches]:
 
 @pytest.fixture
 def service(api: Api, proxy: LateWatches) -> Iterator[KeyService]:
-    with KeyService(proxy.kubeconfig, flags={"--metrics-addr": f"{HERE}:{free_port()}"}) as started:
+    with KeyService(proxy.kubeconfig) as started:
         started.start()
         create_active_keys(api, {"payments": AES})
         started.login(api)
@@ -66,8 +65,7 @@ def encrypt(service: KeyService, key: str, token: str | None = None) -> int:
 
 
 def pod_cache_age(service: KeyService) -> float:
-    metrics = http_get(int(str(service.flags["--metrics-addr"]).rpartition(":")[2]), "/metrics")[1]
-    return float(re.findall(r"^rempart_keys_pod_cache_age_seconds (\S+)", metrics, re.MULTILINE)[0])
+    return float(re.findall(r"^rempart_keys_pod_cache_age_seconds (\S+)", service.metrics(), re.MULTILINE)[0])
 
 
 def test_login_waits_for_a_new_address_and_a_token_stays_bound_to_it(api: Api, service: KeyService, proxy: LateWatches, new_pod: NewPod) -> None:

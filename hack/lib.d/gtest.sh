@@ -78,14 +78,15 @@ count_results() {
 }
 
 show_failures() { # JSON LOG
-  local name
-  while read -r name; do
-    failures+=("$suite: $name")
+  local name first
+  while read -r name first; do
+    failures+=("$suite: $name: $first")
     awk -v name="$name" '
       index($0, "[ RUN      ] " name) == 1 && substr($0, length("[ RUN      ] " name) + 1) == "" {on = 1}
       on {print}
       on && /^\[  FAILED  \]/ {exit}' "$2"
-  done < <(jq -r '.testsuites[].testsuite[] | select((.failures // []) != []) | "\(.classname).\(.name)"' "$1")
+  done < <(jq -r '.testsuites[].testsuite[] | select((.failures // []) != []) |
+                  "\(.classname).\(.name) \(.failures[0].failure | gsub("\\s+"; " ") | .[:300])"' "$1")
 }
 
 show_skipped() { # LOG

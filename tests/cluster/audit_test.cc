@@ -99,7 +99,8 @@ TEST_F(AuditTest, RecreatingAClassDoesNotEncryptItsVolumes) {
     return Json::parse(reply.body)["metadata"].value("creationTimestamp", "");
   };
   ASSERT_TRUE(cluster().api().Create(kStorageClasses, "", plain.dump(), {}));
-  ASSERT_TRUE(provision(id_ + "-old"));
+  // The policy of an earlier test's region outlasts its parameters by up to a second, and denies all volumes meanwhile.
+  ASSERT_TRUE(AwaitServer([&] { return provision(id_ + "-old").has_value(); }));
   Declare("Enforce", {{"storage", {{"classes", Json::array({id_})}, {"requireEncryption", true}}}});
   EXPECT_TRUE(AwaitCount("RP-411", 1));
   const Json region = AwaitRegion("SelfTested", "True", "Proven");

@@ -124,6 +124,12 @@ Verdict KeyServiceAvailable(const Context& in) {
       in, {"keys", in.Say("The key service", "Le service de clés"), api::kStatefulSets, api::kTenantKeys, needed});
 }
 
+std::optional<Verdict> WhyKeysAreStale(const Context& in) {
+  const Verdict service = KeyServiceAvailable(in);
+  if (service.holds()) return std::nullopt;
+  return service.result() == CheckResult::kViolated ? Verdict::Unknown(service.message()) : service;
+}
+
 Verdict KeyServiceNotAtRisk(const Context& in) {
   const Required evidence = in.RequireLists({api::kHeartbeats, api::kNamespaces});
   if (!evidence) return evidence.error();
@@ -133,9 +139,7 @@ Verdict KeyServiceNotAtRisk(const Context& in) {
     if (!one->warning.empty()) return Verdict::Violated(fmt::format("{}: {}.", one->meta.key.name, one->warning));
     ++reporting;
   }
-  const Verdict service = KeyServiceAvailable(in);
-  if (!service.holds())
-    return service.result() == CheckResult::kViolated ? Verdict::Unknown(service.message()) : service;
+  if (auto stale = WhyKeysAreStale(in)) return *std::move(stale);
   if (reporting == 0)
     return Verdict::NotConfigured(in.Say("The key service is too old to report risks.",
                                          "Le service de clés est trop ancien pour signaler des risques."));

@@ -13,13 +13,6 @@ namespace {
 constexpr std::chrono::days kErasureNotice{21};  // 19.4.a
 constexpr std::string_view kKeyClause = "10.5.c";
 
-// Statuses of keys keep their last values while the key service is down.
-std::optional<Verdict> WhyKeysAreStale(const Context& in) {
-  const Verdict service = KeyServiceAvailable(in);
-  if (service.holds()) return std::nullopt;
-  return service.result() == CheckResult::kViolated ? Verdict::Unknown(service.message()) : service;
-}
-
 std::optional<std::string> WhyStoresAreOpen(const Context& in) {
   if (in.rules.keys && in.rules.keys->deny_external_stores) return std::nullopt;
   return in.Say("External secret stores are unrestricted: see spec.keys.",

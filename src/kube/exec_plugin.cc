@@ -206,7 +206,7 @@ Result<Ended> Await(pid_t pid, const UniqueFd& process, Pipe& out, Pipe& err, co
 
 Result<std::string> RunExecPluginWithin(const ExecPlugin& plugin, const std::string& exec_info_json,
                                         const ExecLimits& limits) {
-  const std::string doing = "credential plugin " + Printable(plugin.command, 200);
+  const std::string doing = limits.name.empty() ? "credential plugin " + Printable(plugin.command, 200) : limits.name;
   Result<Pipe> out = MakePipe();
   if (!out) return Fail(std::move(out.error()).While(doing));
   Result<Pipe> err = MakePipe();

@@ -19,6 +19,7 @@ struct ExecLimits {
   bool person = false;
   bool asks = false;    // gets our standard input
   std::string input{};  // or else this, of at most PIPE_BUF bytes
+  std::string name{};   // begins each error; "credential plugin COMMAND" if empty
 };
 
 // The plugin's standard output. Blocks. A plugin that is too slow or says too much is killed, with what it has started.

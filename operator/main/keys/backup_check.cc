@@ -62,7 +62,8 @@ Result<std::string> RunChildOnCopy(const keys::TokenBackup& backup, const KeysOp
       .command = "/proc/self/exe",
       .args = {kOpenBackupMode, options.hsm.module, backup.label, options.pin_file, backup.region, folder},
       .env = {{"SOFTHSM2_CONF", configuration}}};
-  return kube::RunExecPluginWithin(child, "", {.time = kMaxBackupCheckTime, .output_bytes = kMaxBackupCheckOutput});
+  return kube::RunExecPluginWithin(
+      child, "", {.time = kMaxBackupCheckTime, .output_bytes = kMaxBackupCheckOutput, .name = "the backup check"});
 }
 
 }  // namespace

@@ -126,10 +126,85 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   provenance:
-                    description: SLSA provenance v0.2 or v1, attested by a key of signatures.
+                    description: SLSA provenance v0.2 or v1, attested by one of signatures, or of its own signers.
                     properties:
                       builders:
-                        description: The builder ids that are accepted, compared whole.
+                        description: The builder ids that are accepted. * stands for any text without a slash, ** for any text.
+                        items:
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                        maxItems: 32
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-type: set
+                      signers:
+                        description: Who may attest provenance without signing images, such as a SLSA builder.
+                        items:
+                          properties:
+                            keyless:
+                              description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                              properties:
+                                issuer:
+                                  description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                sourceRepository:
+                                  description: The repository that the build ran for, such as https://github.com/acme/web.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                subject:
+                                  description: The certificate's URI or e-mail address, compared whole.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                subjectPattern:
+                                  description: A regular expression (RE2) that the whole subject must match.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - issuer
+                              type: object
+                              x-kubernetes-validations:
+                              - message: needs either subject or subjectPattern
+                                rule: has(self.subject) != has(self.subjectPattern)
+                              - fieldPath: .sourceRepository
+                                message: is needed for GitHub Actions, because any repository can call a reusable workflow and get its subject
+                                reason: FieldValueRequired
+                                rule: has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')
+                            name:
+                              description: A name for the key.
+                              maxLength: 63
+                              pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                              type: string
+                            publicKey:
+                              description: An ECDSA or RSA public key in PEM, such as cosign.pub.
+                              maxLength: 4096
+                              minLength: 1
+                              type: string
+                            signatureRepository:
+                              description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                              type: string
+                          required:
+                          - name
+                          type: object
+                          x-kubernetes-validations:
+                          - message: needs either publicKey or keyless
+                            rule: has(self.publicKey) != has(self.keyless)
+                        maxItems: 16
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-map-keys:
+                        - name
+                        x-kubernetes-list-type: map
+                      sourceRepositories:
+                        description: The repositories that it may be built from, such as https://github.com/acme/*. Any if unset.
                         items:
                           maxLength: 512
                           minLength: 1
@@ -161,6 +236,11 @@ spec:
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
+                      maxDatabaseAge:
+                        description: How old the scanner's database may be at the time of the scan. Any age if unset.
+                        maxLength: 40
+                        pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
+                        type: string
                       maxSeverity:
                         description: The highest severity that passes.
                         enum:
@@ -174,6 +254,39 @@ spec:
                         description: Keys trusted to sign reports.
                         items:
                           properties:
+                            keyless:
+                              description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                              properties:
+                                issuer:
+                                  description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                sourceRepository:
+                                  description: The repository that the build ran for, such as https://github.com/acme/web.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                subject:
+                                  description: The certificate's URI or e-mail address, compared whole.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                subjectPattern:
+                                  description: A regular expression (RE2) that the whole subject must match.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - issuer
+                              type: object
+                              x-kubernetes-validations:
+                              - message: needs either subject or subjectPattern
+                                rule: has(self.subject) != has(self.subjectPattern)
+                              - fieldPath: .sourceRepository
+                                message: is needed for GitHub Actions, because any repository can call a reusable workflow and get its subject
+                                reason: FieldValueRequired
+                                rule: has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')
                             name:
                               description: A name for the key.
                               maxLength: 63
@@ -184,10 +297,18 @@ spec:
                               maxLength: 4096
                               minLength: 1
                               type: string
+                            signatureRepository:
+                              description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                              type: string
                           required:
                           - name
-                          - publicKey
                           type: object
+                          x-kubernetes-validations:
+                          - message: needs either publicKey or keyless
+                            rule: has(self.publicKey) != has(self.keyless)
                         maxItems: 16
                         minItems: 1
                         type: array
@@ -198,6 +319,39 @@ spec:
                         description: Whose OpenVEX statements can dismiss a finding.
                         items:
                           properties:
+                            keyless:
+                              description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                              properties:
+                                issuer:
+                                  description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                sourceRepository:
+                                  description: The repository that the build ran for, such as https://github.com/acme/web.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                subject:
+                                  description: The certificate's URI or e-mail address, compared whole.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                                subjectPattern:
+                                  description: A regular expression (RE2) that the whole subject must match.
+                                  maxLength: 512
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - issuer
+                              type: object
+                              x-kubernetes-validations:
+                              - message: needs either subject or subjectPattern
+                                rule: has(self.subject) != has(self.subjectPattern)
+                              - fieldPath: .sourceRepository
+                                message: is needed for GitHub Actions, because any repository can call a reusable workflow and get its subject
+                                reason: FieldValueRequired
+                                rule: has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')
                             name:
                               description: A name for the key.
                               maxLength: 63
@@ -208,10 +362,18 @@ spec:
                               maxLength: 4096
                               minLength: 1
                               type: string
+                            signatureRepository:
+                              description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                              type: string
                           required:
                           - name
-                          - publicKey
                           type: object
+                          x-kubernetes-validations:
+                          - message: needs either publicKey or keyless
+                            rule: has(self.publicKey) != has(self.keyless)
                         maxItems: 16
                         minItems: 1
                         type: array
@@ -349,9 +511,42 @@ spec:
                 - keep
                 type: object
               signatures:
-                description: Trusted cosign keys. An image is verified if a key listed for its repository signed it.
+                description: Trusted cosign keys and keyless identities. An image is verified if one that is listed for its repository signed it.
                 items:
                   properties:
+                    keyless:
+                      description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                      properties:
+                        issuer:
+                          description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                        sourceRepository:
+                          description: The repository that the build ran for, such as https://github.com/acme/web.
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                        subject:
+                          description: The certificate's URI or e-mail address, compared whole.
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                        subjectPattern:
+                          description: A regular expression (RE2) that the whole subject must match.
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                      required:
+                      - issuer
+                      type: object
+                      x-kubernetes-validations:
+                      - message: needs either subject or subjectPattern
+                        rule: has(self.subject) != has(self.subjectPattern)
+                      - fieldPath: .sourceRepository
+                        message: is needed for GitHub Actions, because any repository can call a reusable workflow and get its subject
+                        reason: FieldValueRequired
+                        rule: has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')
                     name:
                       description: A name for the key.
                       maxLength: 63
@@ -374,22 +569,47 @@ spec:
                       minItems: 1
                       type: array
                       x-kubernetes-list-type: set
+                    signatureRepository:
+                      description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                      type: string
+                    unsigned:
+                      description: The supplier does not sign these repositories. Their images are pinned by digest, and approvers sign that.
+                      type: boolean
                   required:
                   - name
-                  - publicKey
                   - repositories
                   type: object
+                  x-kubernetes-validations:
+                  - message: 'needs exactly one of publicKey, keyless and unsigned: true'
+                    rule: '(has(self.publicKey) ? 1 : 0) + (has(self.keyless) ? 1 : 0) + (has(self.unsigned) && self.unsigned ? 1 : 0) == 1'
+                  - fieldPath: .repositories
+                    message: must name each unsigned repository, without *
+                    rule: '!has(self.unsigned) || !self.unsigned || self.repositories.all(one, !one.contains(''*''))'
                 maxItems: 16
                 minItems: 1
                 type: array
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              sigstore:
+                description: What keyless signatures are verified against, offline.
+                properties:
+                  trustedRoot:
+                    description: The content of a trusted_root.json.
+                    maxLength: 262144
+                    minLength: 1
+                    type: string
+                required:
+                - trustedRoot
+                type: object
               source:
                 description: What the receiver copies into the quarantine. Changing it keeps approvals valid.
                 properties:
                   channels:
-                    description: A release is the same version tag on each image of a channel.
+                    description: A release is the same version on each image of a channel.
                     items:
                       properties:
                         images:
@@ -408,6 +628,11 @@ spec:
                                 minLength: 1
                                 pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
                                 type: string
+                              tagPattern:
+                                description: Replaces the channel's tagPattern for this image.
+                                maxLength: 512
+                                minLength: 1
+                                type: string
                             required:
                             - name
                             - repository
@@ -423,6 +648,11 @@ spec:
                           maxLength: 63
                           minLength: 1
                           pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                          type: string
+                        tagPattern:
+                          description: A regular expression (RE2) for whole tags, such as (\d+\.\d+)-alpine. Its first group is the version, and an optional second one a revision number. If unset, tags like 2.4.1 and v2.4.1 are versions.
+                          maxLength: 512
+                          minLength: 1
                           type: string
                         versions:
                           description: Which versions are received, such as ">=2.0.0 <3", "^2.4" or "2.x || 3.x". All if unset. Pre-releases match only a range that names a pre-release.
@@ -778,6 +1008,10 @@ spec:
               message: is needed where the quarantine is in the region's own registry; name a project that nodes cannot pull from
               reason: FieldValueRequired
               rule: '!has(self.quarantine) || has(self.quarantine.registry.prefix) || self.quarantine.registry.host != self.registry.host'
+            - fieldPath: .sigstore
+              message: is needed for keyless signatures; set trustedRoot to the content of Sigstore's trusted_root.json
+              reason: FieldValueRequired
+              rule: has(self.sigstore) || !self.signatures.exists(one, has(one.keyless))
           status:
             default:
               observedGeneration: -1

@@ -193,6 +193,9 @@ p11_kit_dir() { say "$CACHE/conda/p11-kit-$P11_KIT_VERSION"; }
 # Likewise `hack/bootstrap image-tools`: what suppliers sign and copy images with.
 IMAGE_TOOLS='cosign=3.0 syft=1.44 oras=1.2 skopeo=1.22 crane=0.21'
 image_tools_dir() { say "$CACHE/conda/image-tools-$(cksum <<<"$IMAGE_TOOLS" | cut -d' ' -f1)"; }
+# Likewise `hack/bootstrap scanners`: the vulnerability scanners whose reports an airlock reads.
+SCANNERS='trivy=0.70 grype=0.110'
+scanners_dir() { say "$CACHE/conda/scanners-$(cksum <<<"$SCANNERS" | cut -d' ' -f1)"; }
 # Likewise `hack/bootstrap e2e`: the programs of real nodes. It adds Debian's containerd, and builds kube-network-policies.
 NODE_TOOLS='kubernetes-node=1.34.3 coredns=1.8.4'
 NETWORK_POLICIES_MODULE=$ROOT/tests/e2e/network-policies

@@ -1,5 +1,5 @@
 # The product: what all domains share, then the domains, lowest first.
-rempart_library(rempart_api operator/api rempart_kube rempart_zstd PkgConfig::RE2)
+rempart_library(rempart_api operator/api rempart_kube rempart_sigstore rempart_zstd PkgConfig::RE2)
 rempart_library(rempart_cache operator/cache rempart_api rempart_kube_runtime)
 rempart_library(rempart_rules operator/rules rempart_api)
 set_target_properties(rempart_rules PROPERTIES UNITY_BUILD_BATCH_SIZE 12)  # expr.cc and validations.cc each have a Loop

@@ -166,6 +166,30 @@ airlock:
     resources:
       requests: {cpu: 50m, memory: 64Mi}
       limits: {memory: 1Gi}
+  # A CronJob that scans waiting and running releases offline (docs/airlock-scanning.md).
+  scanner:
+    enabled: false
+    # trivy or grype.
+    tool: trivy
+    # Your copy of the tool's image. Required.
+    image: ""
+    # The tool's path in that image; trivy or /grype if empty.
+    program: ""
+    # The volume that has the tool's database, such as {persistentVolumeClaim: {claimName: trivy-db}}. Required.
+    database: {}
+    # A Secret whose key.pem is the private key of one of vulnerabilities.signers. Required.
+    keySecretName: ""
+    # A pull Secret with a login to pull from and push to the quarantine.
+    registryLoginSecretName: ""
+    schedule: "*/10 * * * *"
+    # An image is scanned again after this time, or when the database is newer.
+    rescanAfter: 24h
+    env: []
+    egress: []
+    nodeSelector: {}
+    resources:
+      requests: {cpu: 100m, memory: 256Mi}
+      limits: {memory: 2Gi}
 
 # Restricts the operator's egress to DNS, the API server and `services`.
 networkPolicy:

@@ -51,6 +51,10 @@ spec:
               fieldPath: .quarantine.registry.prefix
               reason: FieldValueRequired
               message: is needed where the quarantine is in the region's own registry; name a project that nodes cannot pull from
+            - rule: has(self.sigstore) || !self.signatures.exists(one, has(one.keyless))
+              fieldPath: .sigstore
+              reason: FieldValueRequired
+              message: is needed for keyless signatures; set trustedRoot to the content of Sigstore's trusted_root.json
             properties:
               region:
                 description: The SovereignRegion whose workloads are updated.
@@ -89,7 +93,7 @@ spec:
                     description: How often the registry is polled. 10m if unset.
                     $from: duration
                   channels:
-                    description: A release is the same version tag on each image of a channel.
+                    description: A release is the same version on each image of a channel.
                     type: array
                     minItems: 1
                     maxItems: 100
@@ -109,6 +113,11 @@ spec:
                           type: string
                           maxLength: 200
                           pattern: '^ *(((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)?([ ,]+| *\|\| *))*((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)? *$'
+                        tagPattern:
+                          description: >-
+                            A regular expression (RE2) for whole tags, such as (\d+\.\d+)-alpine. Its first group is the version, and an
+                            optional second one a revision number. If unset, tags like 2.4.1 and v2.4.1 are versions.
+                          $from: tag_pattern
                         images:
                           description: The images of each release.
                           type: array
@@ -126,6 +135,9 @@ spec:
                               repository:
                                 description: Its repository, without the registry's host, such as acme/web.
                                 $from: repository
+                              tagPattern:
+                                description: Replaces the channel's tagPattern for this image.
+                                $from: tag_pattern
               quarantine:
                 description: >-
                   Where releases wait until they are approved. With it, a release is evaluated there, and rolls out only after it was
@@ -159,17 +171,27 @@ spec:
                         description: Whether a release without one fails.
                         type: boolean
                   provenance:
-                    description: SLSA provenance v0.2 or v1, attested by a key of signatures.
+                    description: SLSA provenance v0.2 or v1, attested by one of signatures, or of its own signers.
                     type: object
                     required: [builders]
                     properties:
                       builders:
-                        description: The builder ids that are accepted, compared whole.
+                        description: The builder ids that are accepted. * stands for any text without a slash, ** for any text.
                         type: array
                         minItems: 1
                         maxItems: 32
                         x-kubernetes-list-type: set
                         items: {type: string, minLength: 1, maxLength: 512}
+                      sourceRepositories:
+                        description: The repositories that it may be built from, such as https://github.com/acme/*. Any if unset.
+                        type: array
+                        minItems: 1
+                        maxItems: 32
+                        x-kubernetes-list-type: set
+                        items: {type: string, minLength: 1, maxLength: 512}
+                      signers:
+                        description: Who may attest provenance without signing images, such as a SLSA builder.
+                        $from: evidence_signers
                   vulnerabilities:
                     description: An attested report of Trivy or Grype for each platform.
                     type: object
@@ -185,14 +207,27 @@ spec:
                       maxAge:
                         description: How old a report may be when the release is approved. 168h if unset.
                         $from: duration
+                      maxDatabaseAge:
+                        description: How old the scanner's database may be at the time of the scan. Any age if unset.
+                        $from: duration
                       signers:
                         description: Keys trusted to sign reports.
                         $from: evidence_signers
                       vexSigners:
                         description: Whose OpenVEX statements can dismiss a finding.
                         $from: evidence_signers
+              sigstore:
+                description: What keyless signatures are verified against, offline.
+                type: object
+                required: [trustedRoot]
+                properties:
+                  trustedRoot:
+                    description: The content of a trusted_root.json.
+                    type: string
+                    minLength: 1
+                    maxLength: 262144
               signatures:
-                description: Trusted cosign keys. An image is verified if a key listed for its repository signed it.
+                description: Trusted cosign keys and keyless identities. An image is verified if one that is listed for its repository signed it.
                 type: array
                 minItems: 1
                 maxItems: 16
@@ -200,7 +235,13 @@ spec:
                 x-kubernetes-list-map-keys: [name]
                 items:
                   type: object
-                  required: [name, publicKey, repositories]
+                  required: [name, repositories]
+                  x-kubernetes-validations:
+                  - rule: "(has(self.publicKey) ? 1 : 0) + (has(self.keyless) ? 1 : 0) + (has(self.unsigned) && self.unsigned ? 1 : 0) == 1"
+                    message: "needs exactly one of publicKey, keyless and unsigned: true"
+                  - rule: "!has(self.unsigned) || !self.unsigned || self.repositories.all(one, !one.contains('*'))"
+                    fieldPath: .repositories
+                    message: must name each unsigned repository, without *
                   properties:
                     name:
                       description: A name for the key.
@@ -210,6 +251,15 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 4096
+                    keyless:
+                      description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                      $from: keyless_identity
+                    signatureRepository:
+                      description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                      $from: repository
+                    unsigned:
+                      description: The supplier does not sign these repositories. Their images are pinned by digest, and approvers sign that.
+                      type: boolean
                     repositories:
                       description: >-
                         The repositories that the key signs for, without the registry's host: acme/web, acme/* for those directly

@@ -282,7 +282,9 @@ evidence_signers:
   x-kubernetes-list-map-keys: [name]
   items:
     type: object
-    required: [name, publicKey]
+    required: [name]
+    x-kubernetes-validations:
+    - {rule: has(self.publicKey) != has(self.keyless), message: needs either publicKey or keyless}
     properties:
       name:
         description: A name for the key.
@@ -294,3 +296,45 @@ evidence_signers:
         type: string
         minLength: 1
         maxLength: 4096
+      keyless:
+        description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+        $from: keyless_identity
+      signatureRepository:
+        description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+        $from: repository
+
+keyless_identity:
+  type: object
+  required: [issuer]
+  x-kubernetes-validations:
+  - {rule: has(self.subject) != has(self.subjectPattern), message: needs either subject or subjectPattern}
+  - rule: "has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')"
+    fieldPath: .sourceRepository
+    reason: FieldValueRequired
+    message: is needed for GitHub Actions, because any repository can call a reusable workflow and get its subject
+  properties:
+    issuer:
+      description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+      type: string
+      minLength: 1
+      maxLength: 512
+    subject:
+      description: The certificate's URI or e-mail address, compared whole.
+      type: string
+      minLength: 1
+      maxLength: 512
+    subjectPattern:
+      description: A regular expression (RE2) that the whole subject must match.
+      type: string
+      minLength: 1
+      maxLength: 512
+    sourceRepository:
+      description: The repository that the build ran for, such as https://github.com/acme/web.
+      type: string
+      minLength: 1
+      maxLength: 512
+
+tag_pattern:
+  type: string
+  minLength: 1
+  maxLength: 512

@@ -164,7 +164,7 @@ spec:
                     maxProperties: 5
                     additionalProperties: {type: integer, format: int32}
                   blocking:
-                    description: The first 200 ids of the vulnerabilities above maxSeverity.
+                    description: The first 200 ids of the vulnerabilities above maxSeverity, and of the gaps in its scans.
                     type: array
                     maxItems: 200
                     x-kubernetes-list-type: atomic
@@ -228,7 +228,7 @@ spec:
                   properties:
                     image: {type: string, description: The image's name in spec.images.}
                     name: {type: string, description: The key's name in the Airlock at that time.}
-                    id: {type: string, description: The key's id.}
+                    id: {type: string, description: "The id of the key or keyless identity, or unsigned."}
                     trusted: {type: boolean, description: Whether the Airlock still accepts this key for the image.}
               waves:
                 description: Progress by wave.

@@ -13,11 +13,14 @@ import json
 import subprocess
 import sys
 import urllib.error
+import urllib.parse
 import urllib.request
 from typing import Any
 
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 IN_TOTO = "application/vnd.in-toto+json"
+SIMPLE_SIGNING = "application/vnd.dev.cosign.simplesigning.v1+json"
+ENVELOPE = "application/vnd.dsse.envelope.v1+json"
 Descriptor = dict[str, Any]
 
 
@@ -28,6 +31,17 @@ def digest_of(content: bytes) -> str:
 def signature(key: str, message: bytes) -> str:
     signed = subprocess.run(["openssl", "dgst", "-sha256", "-sign", key], input=message, capture_output=True, check=True)
     return base64.b64encode(signed.stdout).decode()
+
+
+def simple_signing(name: str, digest: str) -> bytes:
+    critical = {"identity": {"docker-reference": name}, "image": {"docker-manifest-digest": digest}, "type": "cosign container image signature"}
+    return json.dumps({"critical": critical, "optional": None}).encode()
+
+
+def statement(name: str, digest: str, predicate_type: str, predicate: object) -> bytes:
+    subject = [{"name": name, "digest": {"sha256": digest.removeprefix("sha256:")}}]
+    return json.dumps({"_type": "https://in-toto.io/Statement/v0.1", "subject": subject, "predicateType": predicate_type,
+                       "predicate": predicate}).encode()
 
 
 class Repository:
@@ -41,7 +55,8 @@ class Repository:
 
     def put_blob(self, media_type: str, content: bytes) -> Descriptor:
         location = self.call("POST", f"{self.url}/blobs/uploads/").headers["Location"]
-        self.call("PUT", f"{location}&digest={digest_of(content)}", content)
+        location = urllib.parse.urljoin(self.url, location)
+        self.call("PUT", f"{location}{'&' if '?' in location else '?'}digest={digest_of(content)}", content)
         return {"mediaType": media_type, "digest": digest_of(content), "size": len(content)}
 
     def put_image(self, tag: str, layers: list[Descriptor]) -> str:
@@ -51,7 +66,7 @@ class Repository:
         self.call("PUT", f"{self.url}/manifests/{tag}", manifest, MANIFEST)
         return digest_of(manifest)
 
-    def attach(self, digest: str, suffix: str, layer: Descriptor, signed: str) -> None:
+    def attach(self, digest: str, suffix: str, layer: Descriptor, annotations: dict[str, str]) -> None:
         tag = digest.replace(":", "-") + suffix
         try:
             layers = json.load(self.call("GET", f"{self.url}/manifests/{tag}"))["layers"]
@@ -59,24 +74,20 @@ class Repository:
             if error.code != 404:
                 raise
             layers = []
-        self.put_image(tag, [*layers, layer | {"annotations": {"dev.cosignproject.cosign/signature": signed}}])
+        self.put_image(tag, [*layers, layer | {"annotations": annotations}])
 
     def push(self, tag: str, *layers: bytes) -> str:
         return self.put_image(tag, [self.put_blob("application/vnd.oci.image.layer.v1.tar+gzip", layer) for layer in layers])
 
     def sign(self, digest: str, key: str) -> None:
-        critical = {"identity": {"docker-reference": self.path}, "image": {"docker-manifest-digest": digest},
-                    "type": "cosign container image signature"}
-        payload = json.dumps({"critical": critical, "optional": None}).encode()
-        self.attach(digest, ".sig", self.put_blob("application/vnd.dev.cosign.simplesigning.v1+json", payload), signature(key, payload))
+        payload = simple_signing(self.path, digest)
+        self.attach(digest, ".sig", self.put_blob(SIMPLE_SIGNING, payload), {"dev.cosignproject.cosign/signature": signature(key, payload)})
 
     def attest(self, digest: str, key: str, predicate_type: str, predicate: object) -> None:
-        subject = [{"name": self.path, "digest": {"sha256": digest.removeprefix("sha256:")}}]
-        statement = {"_type": "https://in-toto.io/Statement/v0.1", "subject": subject, "predicateType": predicate_type, "predicate": predicate}
-        payload = json.dumps(statement).encode()
+        payload = statement(self.path, digest, predicate_type, predicate)
         signed = signature(key, f"DSSEv1 {len(IN_TOTO)} {IN_TOTO} {len(payload)} ".encode() + payload)
         envelope = {"payloadType": IN_TOTO, "payload": base64.b64encode(payload).decode(), "signatures": [{"sig": signed}]}
-        self.attach(digest, ".att", self.put_blob("application/vnd.dsse.envelope.v1+json", json.dumps(envelope).encode()), "")
+        self.attach(digest, ".att", self.put_blob(ENVELOPE, json.dumps(envelope).encode()), {"dev.cosignproject.cosign/signature": ""})
 
 
 def main() -> None:

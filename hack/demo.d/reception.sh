@@ -1,20 +1,23 @@
 # shellcheck shell=bash disable=SC2154  # state, and the functions of the story, are those of hack/demo
 # A chapter of hack/demo: a supplier pushes, and the airlock receives and evaluates. The registries are real. The SBOMs
-# and the scanner's reports are written here, with invented vulnerabilities.
+# and the scanner's reports are written here, with invented vulnerabilities. So is the Sigstore that signs keyless.
 
 source "$ROOT/hack/lib.d/supplier.sh"
 source "$ROOT/hack/demo.d/registries.sh"
 
 oci_push() { "$ROOT/hack/demo.d/oci_push.py" "$1" "$(host_of "$2")/acme/api" "${@:3}"; } # COMMAND REGISTRY ARGUMENT...
+workflow=https://ci.vendor.example/acme/api/release.yaml@refs/tags
+sigstore() { /usr/bin/python3 -B "$ROOT/hack/demo.d/local_sigstore.py" "$state/sigstore" "$@"; }
 publish() { # VERSION PACKAGE=VERSION...: sets $digest
   digest=$(oci_push push supplier "$1")
   jq -n '{spdxVersion: "SPDX-2.3", packages: [$ARGS.positional[] | split("=") | {name: .[0], versionInfo: .[1]}]}' --args "${@:2}" |
-    oci_push attest supplier "$digest" "$state/vendor.key" https://spdx.dev/Document
+    sigstore attest "$(host_of supplier)/acme/api" "$digest" "$workflow/$1" https://spdx.dev/Document
   # Last, so that Verified means that the SBOM is copied too: that copy and the scan rewrite the same tag.
-  oci_push sign supplier "$digest" "$state/vendor.key"
+  sigstore sign "$(host_of supplier)/acme/api" "$digest" "$workflow/$1"
 }
 scan() { # [ID=SEVERITY=PACKAGE=VERSION...]: as the region's Trivy would, in the quarantine
-  jq -n '{metadata: {scanFinishedOn: (now | todate)}, scanner: {result: {SchemaVersion: 2, Results: [{Class: "os-pkgs", Vulnerabilities:
+  jq -n --arg image "acme/api@$digest" '{metadata: {scanFinishedOn: (now | todate)}, scanner: {result: {SchemaVersion: 2,
+      Metadata: {RepoDigests: [$image]}, Results: [{Class: "os-pkgs", Vulnerabilities:
       [$ARGS.positional[] | split("=") | {VulnerabilityID: .[0], Severity: .[1], PkgName: .[2], InstalledVersion: .[3]}]}]}}}' --args "$@" |
     oci_push attest quarantine "$digest" "$state/scanner.key" https://cosign.sigstore.dev/attestation/vuln/v1
 }
@@ -31,7 +34,7 @@ nodes_cannot_pull() { ! nodes_can_pull "$1"; }
 for one in supplier quarantine region; do start_distribution "$one"; done
 make_keys
 openssl ecparam -name prime256v1 -genkey -noout -out "$state/scanner.key"
-tell 'The supplier pushes and signs acme/api:1.0.0 in its own registry, with an SBOM.'
+tell 'The supplier pushes acme/api:1.0.0 with an SBOM to its own registry. Its CI signs both keyless, with Sigstore.'
 publish 1.0.0 openssl=3.0.15 zlib=1.2.13 curl=8.9.0
 kubectl patch sovereignregion france --type=merge -p '{"spec":{"images":{"registries":["registry.example","'"$(host_of region)"'"]}}}' >/dev/null
 host=$(host_of region) declare_airlock supplier <<Y
@@ -54,6 +57,9 @@ $(public_key "$state/scanner.key" | sed 's/^/  /')
 $(public_key "$state/vendor.key" | sed 's/^/  /')
   waves: [{name: all, selector: {}}]
 Y
+kubectl patch airlock supplier --type=merge -p "$(jq -n --arg root "$(sigstore root)" --arg workflow "${workflow//./\\.}" '{spec: {
+  sigstore: {trustedRoot: $root}, signatures: [{name: vendor-ci, repositories: ["acme/api"],
+    keyless: {issuer: "https://ci.vendor.example", subjectPattern: ($workflow + "/.+")}}]}}')" >/dev/null
 kubectl apply -f - >/dev/null <<Y
 apiVersion: rempart.dev/v1alpha1
 kind: TenantWorkload
@@ -63,7 +69,7 @@ Y
 start_airlock receive
 start_airlock evaluate --interval 1s
 check 'it is copied into quarantine, and a Release appears' appears 1.0.0
-check 'its signature is verified, but without a scan it does not pass' waits_for_scan 1.0.0
+check 'its keyless signature is verified offline, but without a scan it does not pass' waits_for_scan 1.0.0
 scan CVE-2099-1001=MEDIUM=zlib=1.2.13
 check "the region's scanner attests a report, and it passes" is_evaluated 1.0.0 Passed
 check 'nodes cannot pull it yet' nodes_cannot_pull "$digest"

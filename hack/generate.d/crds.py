@@ -55,7 +55,7 @@ def expand(node, fragments, schemas, where):
         name = node.pop("$from")
         if name not in fragments:
             raise SourceError(f"{where}: fragments.yaml has no {name!r}")
-        base = copy.deepcopy(fragments[name])
+        base = expand(copy.deepcopy(fragments[name]), fragments, schemas, where)
     elif "$upstream" in node:
         base = from_upstream(node.pop("$upstream"), schemas, where)
     return base | node

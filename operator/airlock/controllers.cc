@@ -198,6 +198,7 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
   WatchUsers(services.caches, memory.stores, *enqueue_airlock_, services.AddController("release_users", users_));
   enqueue_follower_ = services.AddController("follower", images_, {.many_keys = true, .needs = needs.needs});
   ForgetDeletedFollowers(services.caches, memory);
+  RecordEndedPods(services.caches, memory);
   EnqueuePlainFollowers(services.caches, *enqueue_follower_);
   enqueue_due_images_ =
       services.AddController("due_images", due_images_, {.many_keys = true, .needs = {&memory.stores.config_maps}});

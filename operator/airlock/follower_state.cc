@@ -1,6 +1,7 @@
 #include "operator/airlock/follower_state.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "operator/workload/health.h"
 
@@ -10,10 +11,16 @@ namespace {
 constexpr int kCrashesToFail = 3;
 // A tenant can set progressDeadlineSeconds to 1, which no pod meets.
 constexpr Duration kShortestDeadline = std::chrono::minutes(1);
+// The kubelet reports a finished pod as unready first, and as succeeded only when its sidecars have stopped.
+constexpr Duration kTimeToReportSuccess = std::chrono::minutes(1);
 
 bool RunsJobs(const api::Child& child) {
   return child.kind == api::ChildKind::kJob || child.kind == api::ChildKind::kCronJob;
 }
+
+// A pod that is stopped at its Job's deadline may exit with 0 too.
+bool HasSucceeded(const api::Pod& pod) { return pod.phase == api::Pod::Phase::kSucceeded && !pod.meta.deleting; }
+
 int CountWanted(const api::Child& child) {
   return child.kind == api::ChildKind::kDaemonSet ? child.replicas : child.wanted;
 }
@@ -45,7 +52,7 @@ FollowerState::PodSummary FollowerState::Summarize(const FollowerObservation& ob
   PodSummary summary;
   for (const auto& [pod, node_lost] : observed.pods) {
     const bool of_release = std::ranges::includes(pod->image_digests, observed.digests);
-    summary.succeeded = summary.succeeded || (of_release && pod->phase == api::Pod::Phase::kSucceeded);
+    summary.succeeded = summary.succeeded || (of_release && HasSucceeded(*pod));
     if (pod->ended()) continue;
     summary.node_lost = summary.node_lost || node_lost;
     summary.others = summary.others || !of_release;
@@ -91,6 +98,7 @@ void FollowerState::Observe(const FollowerObservation& observed, Follower& follo
     follower.moving = !follower.ready && pods.node_lost && pods.suspect == nullptr;
     TrackCause(observed, pods, follower);
     TrackFailure(observed, pods, follower);
+    if (RunsJobs(*child)) TrackJobs(observed, pods, follower);
     runs_.job_ran = runs_.job_ran || pods.succeeded || child->complete;
     follower.idle = RunsJobs(*child) ? !runs_.job_ran : pods.ready == 0;
     template_hash_ = child->template_hash;
@@ -130,26 +138,32 @@ void FollowerState::TrackCause(const FollowerObservation& observed, const PodSum
     const bool was_crashing = now < runs_.last_crash + observed.fail_after && restarts_ >= kCrashesToFail;
     // After a restart: a rollout that changes no image of the release is somebody else's.
     const bool others_rollout = !follower.updated && !pods.others && pods.ready > 0;
+    const bool failed_before = runs_.jobs_failing_since || (runs_.failed_pods >= kCrashesToFail &&
+                                                            now < runs_.last_failed_pod + std::chrono::days(1));
     runs_ = {.release = follower.runs,
              .unready_since = now,
              .generation = child.meta.generation,
              .changed = first_ ? !existed_ || others_rollout : has_template_ && (!ready_ || was_crashing),
-             .restarts_anyway = restarts_daily_};
+             .restarts_anyway = restarts_daily_ || failed_before,
+             .is_update = !runs_.release.empty()};
     restarts_ = pods.restarts;
   } else if (child.template_hash != template_hash_) {
-    runs_.changed = true;
+    runs_.changed = runs_.edited = true;
     runs_.changed_until = now + observed.fail_after;
     runs_.unready_since = now;
   } else if (ready_ && !follower.ready) {
     runs_.changed = child.meta.generation != runs_.generation || now < runs_.changed_until;
     runs_.unready_since = now;
   }
-  if (pods.restarts > restarts_) {
+  // A pod that fails before it is ready is replaced, and so is never unready for long.
+  const bool pod_failed = CountEndedPods(observed) && !RunsJobs(child);
+  if (pods.restarts > restarts_ && RunsJobs(child) && !runs_.jobs_failing_since) runs_.jobs_failing_since = now;
+  if (pod_failed || (pods.restarts > restarts_ && !RunsJobs(child))) {
     runs_.last_crash = now;
     if (runs_.changed || now < runs_.changed_until) {
       runs_.changed_until = now + observed.fail_after;
       runs_.crashes = 0;
-    } else if (follower.arrived && !runs_.restarts_anyway && runs_.crashes++ == 0) {
+    } else if ((follower.arrived || pod_failed) && !runs_.restarts_anyway && runs_.crashes++ == 0) {
       runs_.first_crash = now;
     }
   }
@@ -160,6 +174,47 @@ void FollowerState::TrackCause(const FollowerObservation& observed, const PodSum
   follower.changed = runs_.changed;
 }
 
+// Returns whether a pod with the release's images has failed.
+bool FollowerState::CountEndedPods(const FollowerObservation& observed) {
+  bool any_failed = false;
+  for (const auto& pod : observed.ended) {
+    const bool succeeded = HasSucceeded(*pod);
+    if (observed.digests.empty() || !std::ranges::includes(pod->image_digests, observed.digests)) {
+      // After a restart, only the pods that are left tell whether its jobs worked with the images before.
+      if (first_ && RunsJobs(*observed.child)) runs_.is_update = succeeded;
+    } else if (succeeded) {
+      runs_.job_ran = true;
+      runs_.jobs_failing_since.reset();
+    } else if (std::ranges::find_first_of(pod->failed_digests, observed.digests) != pod->failed_digests.end()) {
+      runs_.failure = pod->failure;
+      if (RunsJobs(*observed.child) && !runs_.jobs_failing_since) runs_.jobs_failing_since = observed.now;
+      if (first_) continue;  // a ReplicaSet keeps evicted pods for months
+      any_failed = true;
+      ++runs_.failed_pods;
+      runs_.last_failed_pod = observed.now;
+    }
+  }
+  return any_failed;
+}
+
+// Retries are normal for a job. It fails if none succeeds within failAfter.
+void FollowerState::TrackJobs(const FollowerObservation& observed, const PodSummary& pods, Follower& follower) {
+  const api::Child& child = *observed.child;
+  if (child.complete) runs_.jobs_failing_since.reset();
+  // Its controller deletes the pods of a Job that passes its deadline, so they do not say that they failed.
+  runs_.job_started = runs_.job_started || pods.ready > 0;
+  if (!child.failure.empty() && runs_.job_started)
+    runs_.jobs_failing_since = runs_.jobs_failing_since.value_or(observed.now);
+  if (std::exchange(runs_.job_is_ready, pods.ready > 0) && pods.ready == 0) runs_.job_stopped = observed.now;
+  if (!runs_.jobs_failing_since || runs_.restarts_anyway || runs_.edited || !(runs_.is_update || runs_.job_ran)) return;
+  follower.crashing = true;
+  follower.pod_failure = runs_.failure.empty() ? "Error" : runs_.failure;
+  if (pods.ready > 0) return;
+  const bool may_have_succeeded = runs_.job_stopped > runs_.last_failed_pod;
+  follower.fails_at = std::max(*runs_.jobs_failing_since + observed.fail_after,
+                               may_have_succeeded ? runs_.job_stopped + kTimeToReportSuccess : WallTime());
+}
+
 // Time counts for each pod: a large workload always has one that is starting.
 void FollowerState::TrackFailure(const FollowerObservation& observed, const PodSummary& pods, Follower& follower) {
   const WallTime now = observed.now;
@@ -167,6 +222,10 @@ void FollowerState::TrackFailure(const FollowerObservation& observed, const PodS
   follower.crashing = runs_.crashes > 0 && now < runs_.last_crash + observed.fail_after;
   follower.failed = follower.crashing && runs_.crashes >= kCrashesToFail &&
                     runs_.last_crash - runs_.first_crash >= observed.fail_after;
+  if (follower.failed && runs_.last_failed_pod == runs_.last_crash) {
+    follower.fails_at = runs_.last_crash;
+    follower.pod_failure = runs_.failure;
+  }
   if (pods.suspect == nullptr || follower.ready) {
     if (runs_.suspect_since == WallTime{}) return;
     if (runs_.suspect_since > given_.progressed) runs_.unready_before += now - runs_.suspect_since;  // not its start

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -23,6 +25,7 @@ struct FollowerObservation {
   std::span<const FollowerPod> pods;
   Duration fail_after;
   WallTime now;
+  std::span<const std::shared_ptr<const api::Pod>> ended{};  // since the last observation, the oldest first
 };
 
 class FollowerState {
@@ -39,6 +42,8 @@ class FollowerState {
   static Obstacle FindObstacle(const api::Child& child, const PodSummary& pods, const Follower& follower);
   void TrackAssignment(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
   void TrackCause(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
+  bool CountEndedPods(const FollowerObservation& observed);
+  void TrackJobs(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
   void TrackFailure(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
 
   bool existed_, first_ = true;
@@ -62,7 +67,14 @@ class FollowerState {
     bool changed = false;
     WallTime changed_until{};      // pods that a change made crash are ready for moments
     bool restarts_anyway = false;  // it did with the images before
-    bool job_ran = false;
+    bool job_started = false, job_ran = false, job_is_ready = false;
+    WallTime job_stopped{};  // when its last ready pod became unready
+    bool is_update = false;  // the workload had other images before, as far as is known
+    bool edited = false;     // its template has changed since
+    int failed_pods = 0;
+    WallTime last_failed_pod{};
+    std::string failure;                           // of the last of them
+    std::optional<WallTime> jobs_failing_since{};  // and none has succeeded
     int crashes = 0;
     WallTime first_crash{}, last_crash{};
     std::string suspect;  // uid of the pod that was unready last

@@ -88,7 +88,9 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   std::vector<FollowerPod> pods;
   pods.reserve(owned.size());
   for (const auto& pod : owned) pods.push_back({pod.get(), !pod->ready && NodeIsLost(*pod)});
-  tracked.state.Observe({source.child.get(), tracked.digests, pods, wave.fail_after, now}, follower);
+  const auto ended = memory_.ended_pods.Take(source.key);
+  tracked.state.Observe({source.child.get(), tracked.digests, pods, wave.fail_after, now, ended}, follower);
+  follower.unproven_pods = FindUnprovenPods(tracked, owned);
   if (source.workload == nullptr) {
     follower.owner_writes = source.child->subscription->owner_writes;
     follower.shares_values = follower.owner_writes || source.child->subscription->of_helm;
@@ -134,6 +136,26 @@ void Followers::FindRunning(const api::Airlock& airlock, const Source& source, c
         best = release;
 }
 
+std::map<std::string, std::string> Followers::FindUnprovenPods(const Tracked& tracked,
+                                                               const std::vector<cache::PodPtr>& pods) {
+  std::map<std::string, std::string> found;
+  std::set<std::string_view> seen;
+  for (const cache::PodPtr& pod : pods) {
+    if (pod->ended()) continue;
+    for (const std::string& digest : pod->image_digests.get()) {
+      if (!seen.insert(digest).second || !NewestProvenWith(digest).empty()) continue;
+      // Two releases may share an image. If the template has it, the pod is one of the template's release.
+      if (std::ranges::binary_search(tracked.digests, digest)) {
+        found.try_emplace(tracked.runs, pod->meta.key.name);
+        continue;
+      }
+      for (const api::ReleasePtr& release : memory_.stores.ReleasedWith(digest))
+        if (release->channel == tracked.channel) found.try_emplace(release->meta.key.name, pod->meta.key.name);
+    }
+  }
+  return found;
+}
+
 bool Followers::NodeIsLost(const api::Pod& pod) const {
   if (pod.node.empty()) return false;
   const auto node = caches_.nodes.Get({"", pod.node});
@@ -170,6 +192,28 @@ void ForgetDeletedFollowers(cache::Caches& caches, Memory& memory) {
     children->AddListener([&memory](const auto& before, const auto& after) {
       if (before && before->subscription && (!after || before->meta.uid != after->meta.uid))
         memory.assignments.Forget(PlainKey(*before));
+    });
+  }
+}
+
+void RecordEndedPods(cache::Caches& caches, Memory& memory) {
+  caches.pods.AddListener([&caches, &memory](const auto& before, const auto& after) {
+    if (!after || (after->failure.empty() && after->phase != api::Pod::Phase::kSucceeded)) return;
+    // The kubelet may report the reason in a later update than the phase.
+    if (before && before->meta.uid == after->meta.uid && before->phase == after->phase &&
+        before->failure.empty() == after->failure.empty())
+      return;
+    const kube::ObjectKey own{after->meta.key.ns, after->workload}, plain{after->meta.key.ns, after->owner};
+    if (const auto workload = caches.workloads.Get(own); workload && workload->update)
+      memory.ended_pods.Add(own, after);
+    if (!after->owner.empty() && FindPlain(caches, plain)) memory.ended_pods.Add(plain, after);
+  });
+  caches.workloads.AddListener([&memory](const auto& before, const auto& after) {
+    if (before && (!after || !after->update)) memory.ended_pods.Take(before->meta.key);
+  });
+  for (auto& children : caches.children) {
+    children->AddListener([&memory](const auto& before, const auto& after) {
+      if (before && before->subscription && (!after || !after->subscription)) memory.ended_pods.Take(PlainKey(*before));
     });
   }
 }

@@ -45,6 +45,7 @@ class Followers {
   Follower Observe(const api::Airlock& airlock, const Source& source, WallTime now);
   void FindRunning(const api::Airlock& airlock, const Source& source, const api::Release* given,
                    Tracked& tracked) const;
+  std::map<std::string, std::string> FindUnprovenPods(const Tracked& tracked, const std::vector<cache::PodPtr>& pods);
   bool NodeIsLost(const api::Pod& pod) const;
   const std::string& NewestProvenWith(const std::string& digest);  // "" if none has rolled out
   void ForgetOthers(const api::Airlock& airlock);
@@ -60,5 +61,7 @@ class Followers {
 // Drops the assignment of a plain workload when it is deleted. Call it before the watches begin. One that only loses
 // its label is dropped by the next plan: else a tenant could restart its deadlines between two plans, again and again.
 void ForgetDeletedFollowers(cache::Caches& caches, Memory& memory);
+// Fills Memory::ended_pods. Call it before the watches begin.
+void RecordEndedPods(cache::Caches& caches, Memory& memory);
 
 }  // namespace rempart::airlock

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "operator/airlock/ended_pods.h"
 #include "operator/airlock/release/stores.h"
 #include "operator/workload/injection.h"
 #include "operator/workload/release_assignments.h"
@@ -16,6 +17,7 @@ struct Memory {
   Stores stores;
   workload::ReleaseAssignments assignments;
   workload::ReleaseAssignments reverted;  // plain workloads, each with the release that the operator gave up writing
+  EndedPods ended_pods;
 
   // Gives the workload controllers their lookups.
   void AddTo(workload::InjectionDeps& supplies) {

@@ -80,7 +80,6 @@ bool IsHeaderValue(std::string_view text) {
 }
 
 const TextRule kRepositoryRule{IsRepositoryPattern, "a repository like acme/web, acme/* or acme/**"};
-const TextRule kVersionRule{IsVersion, "a semantic version like 2.4.1"};
 const TextRule kImageRefRule{IsImageRef, "a repository with a digest, without the registry: acme/web@sha256:…"};
 const TextRule kServiceRule{IsServiceAddress, "an address like https://prometheus.monitoring:9090"};
 const TextRule kHeaderValueRule{IsHeaderValue, "a header value of 1 to 512 printable ASCII characters"};
@@ -95,27 +94,42 @@ void RefuseTwice(const std::vector<T>& known, const std::string& name, const Fie
     reader.Refuse(at["name"], fmt::format("\"{}\" is listed twice: remove or rename one", name));
 }
 
-// A key that is listed twice would let its holder count twice.
-template <class T, class Key>
-void RefuseSameKey(const std::vector<T>& known, const Key& key, const Field& at, SpecReader& reader) {
-  for (const T& other : known) {
-    if (other.key.SameKey(key))
-      reader.Refuse(at["publicKey"],
-                    fmt::format("is also the key of \"{}\": use a different key for each", other.name));
-  }
+void RefuseSameKey(const std::string& other, const Field& at, SpecReader& reader) {
+  reader.Refuse(at["publicKey"], fmt::format("is also the key of \"{}\": use a different key for each", other));
 }
 
-void ReadSignatory(const Field& at, SpecReader& reader, std::vector<Signatory>& all) {
+void ReadSignatory(const Field& at, const std::optional<sigstore::TrustedRoot>& root, SpecReader& reader,
+                   std::vector<Signatory>& all) {
   if (!reader.Object(at, Need::kRequired)) return;
   std::string name = reader.Text(at["name"], kLabelValueRule, Need::kRequired);
-  const std::string pem = reader.Text(at["publicKey"], kKeyRule, Need::kRequired);
-  auto repositories = reader.Texts(at["repositories"], 1, kMaxRepositories, kRepositoryRule);
-  if (name.empty() || pem.empty()) return;
-  auto key = crypto::VendorKey::FromPem(pem);
-  if (!key) return reader.Refuse(at["publicKey"], key.error().message);
+  const bool is_unsigned = reader.Bool(at["unsigned"], false);
+  if (is_unsigned && (at["publicKey"].value.exists() || at["keyless"].value.exists()))
+    reader.Refuse(at["unsigned"], "excludes publicKey and keyless: remove one");
+  auto identity = is_unsigned ? SignerIdentity::Unsigned() : ReadSignerIdentity(at, root, reader);
+  // No pattern, so that a repository which is added later is not unsigned by accident.
+  auto repositories =
+      reader.Texts(at["repositories"], 1, kMaxRepositories, is_unsigned ? kRepositoryNameRule : kRepositoryRule);
+  if (name.empty() || !identity) return;
   RefuseTwice(all, name, at, reader);
-  RefuseSameKey(all, *key, at, reader);
-  all.push_back({std::move(name), *std::move(key), std::move(repositories)});
+  for (const Signatory& other : all) {
+    if (identity->key() != nullptr && other.identity.id() == identity->id()) RefuseSameKey(other.name, at, reader);
+    if (const auto both = std::ranges::find_first_of(repositories, other.repositories);
+        both != repositories.end() && other.identity.is_unsigned() != is_unsigned)
+      reader.Refuse(
+          at["repositories"],
+          fmt::format("{} is listed both as signed and as unsigned: remove it here or from \"{}\"", *both, other.name));
+  }
+  all.push_back({std::move(name), *std::move(identity), std::move(repositories),
+                 reader.Text(at["signatureRepository"], kRepositoryNameRule, Need::kOptional)});
+}
+
+// Ignores what is not a tag: anybody who may edit a Release can write the annotation.
+void ReadImageTags(std::string_view annotation, std::vector<ReleaseImage>& images) {
+  static const re2::RE2 entry("([-_.A-Za-z0-9]{1,63})=([_A-Za-z0-9][-_.A-Za-z0-9]{0,127})(?:,|$)");
+  re2::StringPiece rest(annotation.data(), annotation.size());
+  for (std::string name, tag; re2::RE2::Consume(&rest, entry, &name, &tag);)
+    if (const auto image = std::ranges::find(images, name, &ReleaseImage::name); image != images.end())
+      image->tag = tag;
 }
 
 void ReadApprover(const Field& at, SpecReader& reader, std::vector<Approver>& all) {
@@ -127,7 +141,9 @@ void ReadApprover(const Field& at, SpecReader& reader, std::vector<Approver>& al
   auto key = crypto::PublicKey::FromPem(pem);
   if (!key) return reader.Refuse(at["publicKey"], key.error().message);
   RefuseTwice(all, name, at, reader);
-  RefuseSameKey(all, *key, at, reader);
+  // A key that is listed twice would let its holder count twice.
+  for (const Approver& other : all)
+    if (other.key.SameKey(*key)) RefuseSameKey(other.name, at, reader);
   all.push_back({std::move(name), std::move(organisation), *std::move(key)});
 }
 
@@ -317,6 +333,7 @@ bool SegmentsMatch(std::string_view pattern, std::string_view path) {
 
 }  // namespace
 
+const TextRule kVersionRule{IsVersion, "a semantic version like 2.4.1"};
 const TextRule kRegistryHostRule{IsHost, "a registry's host, like registry.example or registry.example:5000"};
 const TextRule kCaCertificatesRule{[](std::string_view text) { return text.size() <= kMaxCa; },
                                    "certificates in PEM, of at most 64 KiB"};
@@ -328,6 +345,37 @@ std::string_view ToString(NotifyEvent happening) {
 bool Signatory::SignsFor(std::string_view repository) const {
   return std::ranges::any_of(repositories,
                              [&](const std::string& pattern) { return SegmentsMatch(pattern, repository); });
+}
+
+std::vector<Signatory> Airlock::SignatoriesFor(std::string_view repository) const {
+  const bool is_unsigned = IsUnsigned(repository);
+  std::vector<Signatory> found;
+  for (const Signatory& one : signatories)
+    if (one.identity.is_unsigned() == is_unsigned && one.SignsFor(repository)) found.push_back(one);
+  return found;
+}
+
+bool Airlock::IsUnsigned(std::string_view repository) const {
+  return std::ranges::any_of(
+      signatories, [&](const Signatory& one) { return one.identity.is_unsigned() && one.SignsFor(repository); });
+}
+
+std::vector<std::string> Airlock::SignatureRepositoriesOf(std::string_view repository) const {
+  std::set<std::string> found;
+  const auto add = [&](const auto& signers) {
+    for (const auto& one : signers)
+      if (!one.signature_repository.empty() && one.signature_repository != repository)
+        found.insert(one.signature_repository);
+  };
+  add(SignatoriesFor(repository));
+  if (reception) {
+    add(reception->evidence.provenance_signers);
+    if (const auto& scans = reception->evidence.vulnerabilities) {
+      add(scans->signers);
+      add(scans->vex_signers);
+    }
+  }
+  return {found.begin(), found.end()};
 }
 
 std::optional<std::size_t> Airlock::WaveOf(const kube::Labels& of_namespace, const kube::Labels& of_workload) const {
@@ -349,8 +397,9 @@ Result<Airlock> DecodeAirlock(kube::View object) {
       airlock.registry = reader.Text(registry["host"], kRegistryHostRule, Need::kRequired);
       airlock.registry_ca = reader.Text(registry["ca"], kCaCertificatesRule, Need::kOptional);
     }
+    const auto root = ReadTrustedRoot(spec, reader);
     reader.List(spec["signatures"], 1, kMaxAirlockKeys, "an object with name, publicKey and repositories",
-                [&](const Field& one) { ReadSignatory(one, reader, airlock.signatories); });
+                [&](const Field& one) { ReadSignatory(one, root, reader, airlock.signatories); });
     ReadApprovals(spec["approvals"], reader, airlock);
     reader.List(spec["waves"], 1, kMaxWaves, "an object with name and selector",
                 [&](const Field& one) { ReadWave(one, reader, airlock.waves); });
@@ -362,7 +411,7 @@ Result<Airlock> DecodeAirlock(kube::View object) {
     airlock.services_ca = reader.Text(spec["ca"], kCaCertificatesRule, Need::kOptional);
     reader.List(spec["notify"], 0, kMaxRecipients, "an object with name, address and events",
                 [&](const Field& one) { ReadRecipient(one, reader, airlock.recipients); });
-    airlock.reception = ReadReception(spec, airlock.registry, reader);
+    airlock.reception = ReadReception(spec, airlock.registry, root, reader);
     // The digest must not depend on the order in which the members were written.
     if (auto json = ParseJson(spec.value.Minified())) {
       json->erase("notify");
@@ -408,6 +457,7 @@ Result<Release> DecodeRelease(kube::View object) {
       release.images.push_back({std::move(name), ref.substr(0, digest), ref.substr(digest + 1)});
     });
   }
+  ReadImageTags(object["metadata"]["annotations"][kTagsAnnotation].Str(), release.images);
   release.invalid = std::move(reader).TakeProblem();
   const kube::View status = object["status"];
   release.status_json = StatusText(status, kMaxRolloutStatus);
@@ -424,6 +474,21 @@ Result<Release> DecodeRelease(kube::View object) {
     if (wave["state"].Str("Waiting") != "Waiting") release.started_waves.push_back(KnownText(wave["name"]));
   });
   return release;
+}
+
+Json ReleaseManifest(const std::string& name, const std::string& airlock, const std::string& channel,
+                     const std::string& version, const std::vector<ReleaseImage>& images) {
+  Json manifest = {{"apiVersion", kReleases.ApiVersion()},
+                   {"kind", kReleases.kind},
+                   {"metadata", {{"name", name}}},
+                   {"spec", {{"airlock", airlock}, {"channel", channel}, {"version", version}}}};
+  std::vector<std::string> tags;
+  for (const ReleaseImage& image : images) {
+    manifest["spec"]["images"].push_back({{"name", image.name}, {"ref", image.ref()}});
+    if (!image.tag.empty()) tags.push_back(image.name + "=" + image.tag);
+  }
+  if (!tags.empty()) manifest["metadata"]["annotations"][kTagsAnnotation] = fmt::format("{}", fmt::join(tags, ","));
+  return manifest;
 }
 
 Result<ReleaseApproval> DecodeReleaseApproval(kube::View object) {

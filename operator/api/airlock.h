@@ -13,21 +13,26 @@
 
 #include "operator/api/names.h"
 #include "operator/api/reception.h"
+#include "operator/api/signer.h"
 #include "src/base/clock.h"
+#include "src/base/json.h"
 #include "src/base/result.h"
 #include "src/crypto/dsse.h"
 #include "src/crypto/public_key.h"
-#include "src/crypto/vendor_key.h"
 #include "src/kube/decode.h"
 #include "src/kube/label_selector.h"
 #include "src/kube/object.h"
 
 namespace rempart::api {
 
+// The reason of the condition Verified, and of the check `signature`, for images that the airlock accepts unsigned.
+inline constexpr const char* kUnsignedReason = "Unsigned";
+
 struct Signatory {
   std::string name;
-  crypto::VendorKey key;
+  SignerIdentity identity;
   std::vector<std::string> repositories;  // patterns: "acme/web", "acme/*", "acme/**", "**"
+  std::string signature_repository{};     // "" if its signatures are beside the image
   // Whether the key signs for this repository ("acme/web").
   bool SignsFor(std::string_view repository) const;
 };
@@ -119,15 +124,24 @@ struct Airlock {
   std::string invalid;      // as in SovereignRegion; an invalid airlock admits nothing new
   std::string status_json;  // the current status, compact; "" for none
   bool Usable() const { return invalid.empty(); }
+  // Returns the signatories for a repository. An entry that declares it unsigned replaces all others.
+  std::vector<Signatory> SignatoriesFor(std::string_view repository) const;
+  bool IsUnsigned(std::string_view repository) const;
+  // Returns the other repositories that hold signatures or attestations of this one's images, each once.
+  std::vector<std::string> SignatureRepositoriesOf(std::string_view repository) const;
   // The index of the first wave that selects a workload.
   std::optional<std::size_t> WaveOf(const kube::Labels& of_namespace, const kube::Labels& of_workload) const;
 };
 Result<Airlock> DecodeAirlock(kube::View object);
 
+// On a Release: "IMAGE=TAG,IMAGE=TAG".
+inline constexpr const char* kTagsAnnotation = "rempart.dev/tags";
+
 struct ReleaseImage {
   std::string name;  // the name that workloads refer to
   std::string repository;
   std::string digest;  // "sha256:<64 hex>"
+  std::string tag{};   // the supplier's tag that it was resolved from, by kTagsAnnotation; "" if that is not known
   std::string ref() const { return repository + "@" + digest; }
 };
 
@@ -161,6 +175,10 @@ struct Release {
   bool Usable() const { return invalid.empty(); }
 };
 Result<Release> DecodeRelease(kube::View object);
+// Returns the manifest of a new Release.
+Json ReleaseManifest(const std::string& name, const std::string& airlock, const std::string& channel,
+                     const std::string& version, const std::vector<ReleaseImage>& images);
+extern const TextRule kVersionRule;
 
 struct ReleaseApproval {
   kube::Meta meta;

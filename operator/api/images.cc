@@ -85,6 +85,57 @@ std::vector<std::string> ReadUnreadyDigests(kube::View pod) {
   return digests;
 }
 
+namespace {
+
+// Only the kubelet's message says which containers used too much (pkg/kubelet/eviction/helpers.go).
+PodFailure ReadEviction(kube::View pod) {
+  const std::string_view message = pod["status"]["message"].Str();
+  const bool names_containers = message.contains("Container ");
+  // The first is a new pod on a node under pressure. The second stayed within its requests.
+  if (message.starts_with("Pod was rejected") || (message.starts_with("The node was low") && !names_containers))
+    return {};
+  PodFailure failure;
+  for (const ContainerImage& one : ReadContainerImages(pod["spec"])) {
+    if (names_containers && !message.contains("Container " + std::string(one.container) + " ")) continue;
+    if (const auto digest = ImageDigest(one.image); !digest.empty()) failure.digests.emplace_back(digest);
+  }
+  if (!failure.digests.empty()) failure.reason = "Evicted";
+  return failure;
+}
+
+}  // namespace
+
+PodFailure ReadPodFailure(kube::View pod) {
+  const kube::View status = pod["status"];
+  if (status["phase"].Str() != "Failed") return {};
+  const std::string_view reason = status["reason"].Str();
+  if (reason == "Evicted") return ReadEviction(pod);
+  if (reason == "DeadlineExceeded") return {std::string(reason), ReadImageDigests(pod["spec"])};
+  bool disrupted = !reason.empty() || pod["metadata"]["deletionTimestamp"].exists();
+  status["conditions"].ForEachElement([&](kube::View one) {
+    disrupted = disrupted || (one["type"].Str() == "DisruptionTarget" && one["status"].Str() == "True");
+  });
+  PodFailure failure;
+  if (disrupted) return failure;
+  std::map<std::string_view, std::string_view> ended;  // the reason, by container
+  for (const char* list : {"containerStatuses", "initContainerStatuses"}) {
+    status[list].ForEachElement([&](kube::View container) {
+      const kube::View end = container["state"]["terminated"];
+      // A node's restart gives the last two.
+      const std::string_view why = end["reason"].Str();
+      if (end["exitCode"].Int() != 0 && why != "ContainerStatusUnknown" && why != "Unknown")
+        ended[container["name"].Str()] = why;
+    });
+  }
+  for (const ContainerImage& one : ReadContainerImages(pod["spec"])) {
+    const auto it = ended.find(one.container);
+    if (it == ended.end() || ImageDigest(one.image).empty()) continue;
+    failure.digests.emplace_back(ImageDigest(one.image));
+    if (failure.reason != "OOMKilled") failure.reason = it->second == "OOMKilled" ? "OOMKilled" : "Error";
+  }
+  return failure;
+}
+
 std::vector<ImageRestarts> ReadRestarts(kube::View pod) {
   std::map<std::string_view, std::int32_t> counts;
   for (const char* list : {"containerStatuses", "initContainerStatuses"}) {

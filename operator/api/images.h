@@ -31,6 +31,15 @@ std::vector<std::string> ReadImageDigests(kube::View pod_spec);
 // container: their image has not run yet.
 std::vector<std::string> ReadUnreadyDigests(kube::View pod);
 
+// Why a pod has failed, if its own containers may be the cause. Not so for one that was preempted, drained, deleted,
+// rejected by a kubelet or lost with its node.
+struct PodFailure {
+  std::string reason;                // "Evicted", "OOMKilled", "DeadlineExceeded" or "Error"; "" for none
+  std::vector<std::string> digests;  // of the images that may be the cause
+  bool operator==(const PodFailure&) const = default;
+};
+PodFailure ReadPodFailure(kube::View pod);
+
 struct ImageRestarts {
   std::string digest;
   std::int32_t count = 0;

@@ -178,6 +178,9 @@ Result<Pod> DecodeAnyPod(kube::View object) {
     pod.restarts = Interned(ReadRestarts(object));
     pod.owner = OwnerOfPod(object["metadata"]);
     if (!pod.ready) pod.unready_digests = ReadUnreadyDigests(object);
+    PodFailure failure = ReadPodFailure(object);
+    pod.failure = std::move(failure.reason);
+    pod.failed_digests = std::move(failure.digests);
   }
   pod.revision = KnownText(object["metadata"]["labels"]["controller-revision-hash"]);
   for (const char* list : {"containerStatuses", "initContainerStatuses"}) {

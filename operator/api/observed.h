@@ -103,6 +103,8 @@ struct Pod {
   InternedTexts unready_digests;  // see ReadUnreadyDigests
   InternedText owner;             // "deployment/web", "statefulset/db", "daemonset/log"; "" for any other
   Interned<std::vector<ImageRestarts>> restarts;
+  InternedText failure;          // see ReadPodFailure
+  InternedTexts failed_digests;  // the same
 };
 Result<Pod> DecodePod(kube::View object);     // kNotFound for one that is not kept
 Result<Pod> DecodeAnyPod(kube::View object);  // also of one without selector or labels

@@ -16,10 +16,6 @@ constexpr std::size_t kMaxSourceChannels = 100, kMaxSourceImages = 50, kMaxEvide
 bool FitsPattern(std::string_view text, std::size_t max_size, const re2::RE2& pattern) {
   return text.size() <= max_size && re2::RE2::FullMatch({text.data(), text.size()}, pattern);
 }
-bool IsRepositoryName(std::string_view text) {
-  static const re2::RE2 pattern("[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*");
-  return FitsPattern(text, 253, pattern);
-}
 bool IsVersionRange(std::string_view text) {
   static const std::string term =
       R"(((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)?)";
@@ -32,7 +28,16 @@ bool IsPlatform(std::string_view text) {
 }
 bool IsShortText(std::string_view text) { return !text.empty() && text.size() <= 4096; }
 
-constexpr TextRule kRepositoryNameRule{IsRepositoryName, "a repository like acme/web"};
+bool IsTagPattern(std::string_view text) {
+  if (!kPatternRule.holds(text)) return false;
+  const int groups = re2::RE2({text.data(), text.size()}, re2::RE2::Quiet).NumberOfCapturingGroups();
+  return groups == 1 || groups == 2;
+}
+
+constexpr TextRule kTagPatternRule{
+    IsTagPattern,
+    R"(a regular expression with a group for the version and optionally one for a revision, like (\d+\.\d+)-alpine; )"
+    "write other groups as (?:…)"};
 
 RegistryAddress ReadRegistryAddress(const Field& at, SpecReader& reader) {
   return {reader.Text(at["host"], kRegistryHostRule, ReceptionNeed::kRequired),
@@ -52,39 +57,44 @@ void ReadSource(const Field& source, SpecReader& reader, Reception& reception) {
     channel.name = reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired);
     channel.versions = reader.Text(at["versions"], {IsVersionRange, "a range like \">=2.0.0 <3\", ^2.4 or 2.x"},
                                    ReceptionNeed::kOptional);
+    const std::string pattern = reader.Text(at["tagPattern"], kTagPatternRule, ReceptionNeed::kOptional);
     reader.List(at["images"], 1, kMaxSourceImages, "an object with name and repository", [&](const Field& image) {
       if (!reader.Object(image, ReceptionNeed::kRequired)) return;
+      const std::string own = reader.Text(image["tagPattern"], kTagPatternRule, ReceptionNeed::kOptional);
       channel.images.push_back({reader.Text(image["name"], kLabelValueRule, ReceptionNeed::kRequired),
-                                reader.Text(image["repository"], kRepositoryNameRule, ReceptionNeed::kRequired)});
+                                reader.Text(image["repository"], kRepositoryNameRule, ReceptionNeed::kRequired),
+                                own.empty() ? pattern : own});
     });
   });
 }
 
-std::vector<EvidenceSigner> ReadEvidenceSigners(const Field& list, std::size_t least, SpecReader& reader) {
+std::vector<EvidenceSigner> ReadEvidenceSigners(const Field& list, std::size_t least,
+                                                const std::optional<sigstore::TrustedRoot>& root, SpecReader& reader) {
   std::vector<EvidenceSigner> signers;
   reader.List(list, least, kMaxEvidenceSigners, "an object with name and publicKey", [&](const Field& at) {
     if (!reader.Object(at, ReceptionNeed::kRequired)) return;
     std::string name = reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired);
-    auto key = crypto::VendorKey::FromPem(
-        reader.Text(at["publicKey"], {IsShortText, "a public key in PEM"}, ReceptionNeed::kRequired));
-    if (key)
-      signers.push_back({std::move(name), *std::move(key)});
-    else
-      reader.Refuse(at["publicKey"], key.error().message);
+    if (auto identity = ReadSignerIdentity(at, root, reader))
+      signers.push_back({std::move(name), *std::move(identity),
+                         reader.Text(at["signatureRepository"], kRepositoryNameRule, ReceptionNeed::kOptional)});
   });
   return signers;
 }
 
-EvidencePolicy ReadEvidencePolicy(const Field& evidence, SpecReader& reader) {
+EvidencePolicy ReadEvidencePolicy(const Field& evidence, const std::optional<sigstore::TrustedRoot>& root,
+                                  SpecReader& reader) {
   EvidencePolicy policy;
   if (!reader.Object(evidence, ReceptionNeed::kOptional)) return policy;
   policy.platforms =
       reader.Texts(evidence["platforms"], 0, kMaxEvidenceList, {IsPlatform, "a platform like linux/amd64"});
   if (reader.Object(evidence["sbom"], ReceptionNeed::kOptional))
     policy.needs_sbom = reader.Bool(evidence["sbom"]["required"], true);
-  if (reader.Object(evidence["provenance"], ReceptionNeed::kOptional))
-    policy.builders =
-        reader.Texts(evidence["provenance"]["builders"], 1, kMaxEvidenceList, {IsShortText, "a builder ID"});
+  if (const Field provenance = evidence["provenance"]; reader.Object(provenance, ReceptionNeed::kOptional)) {
+    policy.builders = reader.Texts(provenance["builders"], 1, kMaxEvidenceList, {IsShortText, "a builder ID"});
+    policy.source_repositories = reader.Texts(provenance["sourceRepositories"], 0, kMaxEvidenceList,
+                                              {IsShortText, "a URL like https://github.com/acme/web"});
+    policy.provenance_signers = ReadEvidenceSigners(provenance["signers"], 0, root, reader);
+  }
   const Field at = evidence["vulnerabilities"];
   if (!reader.Object(at, ReceptionNeed::kOptional)) return policy;
   VulnerabilityPolicy& scans = policy.vulnerabilities.emplace();
@@ -97,8 +107,9 @@ EvidencePolicy ReadEvidencePolicy(const Field& evidence, SpecReader& reader) {
                                               Severity::kNone);
   scans.allow_unknown = reader.Bool(at["allowUnknownSeverity"], false);
   scans.max_age = reader.Time(at["maxAge"], scans.max_age);
-  scans.signers = ReadEvidenceSigners(at["signers"], 1, reader);
-  scans.vex_signers = ReadEvidenceSigners(at["vexSigners"], 0, reader);
+  if (at["maxDatabaseAge"].value.exists()) scans.max_database_age = reader.Time(at["maxDatabaseAge"], {});
+  scans.signers = ReadEvidenceSigners(at["signers"], 1, root, reader);
+  scans.vex_signers = ReadEvidenceSigners(at["vexSigners"], 0, root, reader);
   return policy;
 }
 
@@ -109,7 +120,8 @@ std::string_view ToString(Severity severity) {
   return kNames.at(static_cast<std::size_t>(severity));
 }
 
-std::optional<Reception> ReadReception(const Field& spec, const std::string& own_registry, SpecReader& reader) {
+std::optional<Reception> ReadReception(const Field& spec, const std::string& own_registry,
+                                       const std::optional<sigstore::TrustedRoot>& root, SpecReader& reader) {
   const Field quarantine = spec["quarantine"];
   const bool needed = spec["source"].value.exists() || spec["evidence"].value.exists();
   if (!reader.Object(quarantine, needed ? ReceptionNeed::kRequired : ReceptionNeed::kOptional)) return std::nullopt;
@@ -120,7 +132,7 @@ std::optional<Reception> ReadReception(const Field& spec, const std::string& own
     reader.Refuse(quarantine["registry"]["prefix"], "is missing: name a project that nodes cannot pull from");
   reception.minimum = reader.Time(quarantine["minimum"], reception.minimum);
   ReadSource(spec["source"], reader, reception);
-  reception.evidence = ReadEvidencePolicy(spec["evidence"], reader);
+  reception.evidence = ReadEvidencePolicy(spec["evidence"], root, reader);
   return reception;
 }
 

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/api/signer.h"
 #include "operator/api/spec_reader.h"
 #include "src/base/clock.h"
-#include "src/crypto/vendor_key.h"
 
 namespace rempart::api {
 
@@ -22,6 +22,7 @@ struct RegistryAddress {
 
 struct SourceImage {
   std::string name, repository;
+  std::string tag_pattern{};  // its own, or else its channel's; "" for semantic versions
 };
 
 struct SourceChannel {
@@ -35,7 +36,8 @@ std::string_view ToString(Severity severity);
 
 struct EvidenceSigner {
   std::string name;
-  crypto::VendorKey key;
+  SignerIdentity identity;
+  std::string signature_repository{};  // "" if its attestations are beside the image
 };
 
 struct VulnerabilityPolicy {
@@ -43,13 +45,16 @@ struct VulnerabilityPolicy {
   bool allow_unknown = false;
   Duration max_age = std::chrono::hours(168);
   std::vector<EvidenceSigner> signers, vex_signers;
+  std::optional<Duration> max_database_age{};  // at the time of the scan
 };
 
 struct EvidencePolicy {
   std::vector<std::string> platforms;  // empty for all
   bool needs_sbom = false;
-  std::vector<std::string> builders;  // empty: no provenance is needed
+  std::vector<std::string> builders;  // patterns; empty: no provenance is needed
   std::optional<VulnerabilityPolicy> vulnerabilities;
+  std::vector<std::string> source_repositories{};    // of the provenance; patterns; empty for any
+  std::vector<EvidenceSigner> provenance_signers{};  // besides the image's own signers
 };
 
 struct Reception {
@@ -61,12 +66,15 @@ struct Reception {
   EvidencePolicy evidence;
 };
 // `own_registry`: spec.registry.host.
-std::optional<Reception> ReadReception(const Field& spec, const std::string& own_registry, SpecReader& reader);
+std::optional<Reception> ReadReception(const Field& spec, const std::string& own_registry,
+                                       const std::optional<sigstore::TrustedRoot>& root, SpecReader& reader);
 
-inline constexpr const char* kTagMoved = "TagMoved";
+// The reasons of problems that block a release's promotion.
+inline constexpr const char *kTagMoved = "TagMoved", *kWithdrawnBySupplier = "WithdrawnBySupplier";
 
 struct ReceptionProblem {
   std::string version, reason, message;
+  bool BlocksPromotion() const { return reason == kTagMoved || reason == kWithdrawnBySupplier; }
 };
 
 // The receiver's report on a channel. It can block a release, but never admits one.

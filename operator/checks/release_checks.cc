@@ -43,7 +43,12 @@ Verdict StagedUpdates(const Context& in) {
   if (const auto& images = in.rules.images; images && !images->released.empty())
     verdict.LeaveOut(in.Say("Digests that spec.images.released admits without a release: {}.",
                             "Condensats que spec.images.released admet sans version : {}.", images->released.size()));
-  std::vector<std::string> failing;
+  std::vector<std::string> failing, not_signed;
+  for (const AirlockFacts* airlock : airlocks)
+    not_signed.insert(not_signed.end(), airlock->unsigned_repositories.begin(), airlock->unsigned_repositories.end());
+  if (!not_signed.empty())
+    verdict.LeaveOut(in.Say("Repositories that an Airlock accepts without a signature: {}.",
+                            "Dépôts qu'un Airlock accepte sans signature : {}.", Examples(not_signed)));
   for (const EvaluationFacts* one : in.region.evaluations)
     if (one->fails) failing.push_back(one->release);
   if (!failing.empty())

@@ -1,5 +1,5 @@
-// OpenSSL as the files of this folder use it; no header of another folder includes this. OpenSSL's queue of errors is
-// the thread's: whoever calls OpenSSL leaves it empty.
+// OpenSSL as this folder and src/sigstore use it; no public header includes this. OpenSSL's queue of errors is the
+// thread's: whoever calls OpenSSL leaves it empty.
 #pragma once
 
 #include <openssl/bio.h>

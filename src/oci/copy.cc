@@ -34,20 +34,24 @@ class CountingReader final : public Reader {
   const std::function<void(std::size_t)> count_;
 };
 
+// Quay creates a repository at the first push, and until then denies reads of it. If the login is really wrong, that
+// push says so.
+bool MayBeAbsent(const Error& error) { return error.kind == ErrorKind::kNotFound || error.kind == ErrorKind::kDenied; }
+
 class BlobCopier {
  public:
   BlobCopier(Source& source, Store& target, const CopyOptions& options)
       : source_(source), target_(target), options_(options) {}
 
-  void Add(const ImageCopy& image, const Blob& blob) {
+  void Add(const ImageCopy& image, const GraphNode& node, const Blob& blob) {
     if (!added_.emplace(image.repository, blob.digest).second) return;
-    jobs_.emplace_back(&image, &blob);
+    jobs_.push_back({&image.graph.RepositoryOf(node), &image.repository, &blob});
     progress_.total += blob.size;
   }
 
   Result<CopyProgress> Run(const std::stop_token& stop) {
     // The largest first, or it would run alone at the end.
-    std::ranges::stable_sort(jobs_, std::greater(), [](const Job& job) { return job.second->size; });
+    std::ranges::stable_sort(jobs_, std::greater(), [](const Job& job) { return job.blob->size; });
     const std::stop_callback forward(stop, [this] { stop_.request_stop(); });
     {
       std::vector<std::jthread> helpers;
@@ -61,11 +65,14 @@ class BlobCopier {
   }
 
  private:
-  using Job = std::pair<const ImageCopy*, const Blob*>;
+  struct Job {
+    const std::string *from, *to;  // repositories
+    const Blob* blob;
+  };
 
   void Work() {
     for (std::size_t i = next_++; i < jobs_.size() && !stop_.stop_requested(); i = next_++) {
-      Status copied = Copy(*jobs_[i].first, *jobs_[i].second);
+      Status copied = Copy(jobs_[i]);
       if (copied) continue;
       const std::scoped_lock lock(mutex_);
       if (!error_) error_ = std::move(copied).error();
@@ -73,17 +80,18 @@ class BlobCopier {
     }
   }
 
-  Status Copy(const ImageCopy& image, const Blob& blob) {
+  Status Copy(const Job& job) {
+    const Blob& blob = *job.blob;
     const std::stop_token stop = stop_.get_token();
-    const auto has = target_.HasBlob(image.repository, blob, stop);
-    if (!has) return Fail(has.error());
-    if (*has) {
+    const auto has = target_.HasBlob(*job.to, blob, stop);
+    if (!has && !MayBeAbsent(has.error())) return Fail(has.error());
+    if (has.value_or(false)) {
       Count(blob.size, 0);
       return {};
     }
     std::uint64_t counted = 0;  // an upload may begin again
     const auto open = [&]() -> Result<ReaderPtr> {
-      auto bytes = source_.OpenBlob(image.graph.repository, blob, stop);
+      auto bytes = source_.OpenBlob(*job.from, blob, stop);
       if (!bytes) return bytes;
       return std::make_unique<CountingReader>(*std::move(bytes),
                                               [&, read = std::uint64_t{0}](std::size_t size) mutable {
@@ -93,7 +101,7 @@ class BlobCopier {
                                                 Count(more, size);
                                               });
     };
-    return target_.PutBlob(image.repository, blob, open, stop);
+    return target_.PutBlob(*job.to, blob, open, stop);
   }
 
   void Count(std::uint64_t done, std::uint64_t fetched) {
@@ -223,11 +231,11 @@ Result<CopyProgress> CopyImages(Source& source, Store& target, std::span<const I
   for (const ImageCopy& image : images) {
     for (const GraphNode& node : image.graph.nodes) {
       const auto stored = target.ResolveTag(image.repository, ReferenceOf(node, options), stop);
-      if (!stored && stored.error().kind != ErrorKind::kNotFound) return Fail(stored.error());
+      if (!stored && !MayBeAbsent(stored.error())) return Fail(stored.error());
       if (stored == node.manifest.digest)
         present.insert(&node);
       else
-        for (const Blob& blob : node.parsed.blobs) copier.Add(image, blob);
+        for (const Blob& blob : node.parsed.blobs) copier.Add(image, node, blob);
     }
   }
   auto progress = copier.Run(stop);
@@ -236,6 +244,31 @@ Result<CopyProgress> CopyImages(Source& source, Store& target, std::span<const I
     if (auto pushed = PushManifests(target, image, present, options, stop); !pushed)
       return Fail(std::move(pushed).error());
   return progress;
+}
+
+Status Attach(Store& target, const std::string& repository, const Manifest& subject, const std::string& media_type,
+              const std::string& bytes, const Json& annotations, const std::stop_token& stop) {
+  Json descriptors = Json::array();
+  const std::string empty_config = "{}";
+  for (const std::string* content : {&empty_config, &bytes}) {
+    const Blob blob{"sha256:" + crypto::Sha256Hex(*content), content->size()};
+    const auto open = [&]() -> Result<ReaderPtr> { return ReaderOf(*content); };
+    if (auto put = target.PutBlob(repository, blob, open, stop); !put) return put;
+    descriptors.push_back({{"mediaType", content == &bytes ? media_type : "application/vnd.oci.empty.v1+json"},
+                           {"digest", blob.digest},
+                           {"size", blob.size}});
+  }
+  const Manifest referrer = MakeManifest(
+      {{"schemaVersion", 2},
+       {"mediaType", kManifestType},
+       {"artifactType", media_type},
+       {"config", descriptors[0]},
+       {"layers", Json::array({descriptors[1]})},
+       {"subject", {{"mediaType", subject.media_type}, {"digest", subject.digest}, {"size", subject.bytes.size()}}},
+       {"annotations", annotations}},
+      kManifestType);
+  if (auto put = target.PutManifest(repository, PinTag(referrer.digest), referrer, stop); !put) return put;
+  return ListAsReferrers(target, repository, subject.digest, {&referrer}, stop);
 }
 
 std::string PinTag(const std::string& digest) { return "rempart-" + digest.substr(digest.find(':') + 1); }
@@ -250,7 +283,7 @@ Result<GraphNode> FilterLayers(const GraphNode& node, const std::function<bool(c
   Manifest manifest = MakeManifest(json, node.manifest.media_type);
   auto parsed = ParseManifest(manifest);
   if (!parsed) return Fail(std::move(parsed).error());
-  return GraphNode{node.role, std::move(manifest), *std::move(parsed), node.platform, node.tag, true};
+  return GraphNode{node.role, std::move(manifest), *std::move(parsed), node.platform, node.tag, true, node.repository};
 }
 
 Json DescribeManifest(const Manifest& manifest) {

@@ -37,6 +37,10 @@ struct CopyOptions {
 Result<CopyProgress> CopyImages(Source& source, Store& target, std::span<const ImageCopy> images,
                                 const CopyOptions& options, const std::stop_token& stop);
 
+// Pushes `bytes` as a referrer of `subject`, with the tag PinTag.
+Status Attach(Store& target, const std::string& repository, const Manifest& subject, const std::string& media_type,
+              const std::string& bytes, const Json& annotations, const std::stop_token& stop);
+
 std::string PinTag(const std::string& digest);  // "rempart-<hex>"
 
 // The node under one of cosign's tags, with only the layers that `keep` accepts. It may then have none.

@@ -36,6 +36,7 @@ Result<Descriptor> ParseDescriptor(const Json& json) {
     if (const std::string part = Printable(TextOrEmpty(ValueAt(json, {"platform", member})), 32); !part.empty())
       descriptor.platform += (descriptor.platform.empty() ? "" : "/") + part;
   descriptor.signature = TextOrEmpty(ValueAt(json, {"annotations", "dev.cosignproject.cosign/signature"}));
+  descriptor.keyless = ReadKeylessAnnotations(json);
   // A runtime selects by platform alone, so an entry with a real platform is an image whatever it is annotated as.
   descriptor.is_attestation = descriptor.platform == "unknown/unknown" &&
                               ValueAt(json, {"annotations", "vnd.docker.reference.type"}) == "attestation-manifest";
@@ -55,15 +56,25 @@ bool IsNoAttachment(const Error& error) {
 class GraphReader {
  public:
   GraphReader(Registry& registry, ImageGraph& graph, const std::stop_token& stop)
-      : registry_(registry), graph_(graph), stop_(stop) {}
+      : registry_(registry), graph_(graph), stop_(stop), repository_(graph.repository) {}
 
-  Status Read() {
+  Status Read(const std::vector<std::string>& signature_repositories) {
     auto root = Fetch(graph_.digest, Role::kImage);
     if (!root) return Fail(std::move(root).error());
     if (auto added = Add(*std::move(root), 0); !added) return added;
     std::set<std::string> images;
     for (const GraphNode& node : graph_.nodes)
       if (node.role == Role::kImage) images.insert(node.manifest.digest);
+    Status added = AddAttachments(images);
+    for (const std::string& other : signature_repositories) {
+      repository_ = other;
+      if (added) added = AddAttachments(images);
+    }
+    return added;
+  }
+
+ private:
+  Status AddAttachments(const std::set<std::string>& images) {
     for (const std::string& digest : images) {
       if (auto tagged = AddTagged(digest); !tagged) return tagged;
       if (auto referrers = AddReferrers(digest, 1); !referrers) return referrers;
@@ -71,9 +82,8 @@ class GraphReader {
     return {};
   }
 
- private:
   Result<GraphNode> Fetch(const std::string& reference, Role role) {
-    auto manifest = registry_.GetManifest(graph_.repository, reference, stop_);
+    auto manifest = registry_.GetManifest(repository_, reference, stop_);
     if (manifest) graph_.manifest_bytes += manifest->bytes.size();
     if (++fetched_ > kMaxGraphManifests || graph_.manifest_bytes > kMaxGraphBytes) {
       return Fail(
@@ -90,7 +100,10 @@ class GraphReader {
     if (blob_bytes_ > kMaxImageBytes)
       return Fail(Error::Invalid(fmt::format("the image is larger than {} GiB", kMaxImageBytes >> 30U)));
     manifest->media_type = parsed->media_type;
-    return GraphNode{.role = role, .manifest = *std::move(manifest), .parsed = *std::move(parsed)};
+    return GraphNode{.role = role,
+                     .manifest = *std::move(manifest),
+                     .parsed = *std::move(parsed),
+                     .repository = repository_ == graph_.repository ? "" : repository_};
   }
 
   // NOLINTNEXTLINE(misc-no-recursion): at most kMaxGraphDepth deep
@@ -125,7 +138,7 @@ class GraphReader {
 
   // NOLINTNEXTLINE(misc-no-recursion): at most kMaxReferrerLevels deep
   Status AddReferrers(const std::string& digest, int level) {
-    const auto referrers = registry_.Referrers(graph_.repository, digest, stop_);
+    const auto referrers = registry_.Referrers(repository_, digest, stop_);
     if (!referrers) return Fail(referrers.error());
     for (const std::string& referrer : *referrers) {
       if (seen_.contains({referrer, Role::kReferrer, ""})) continue;
@@ -147,12 +160,20 @@ class GraphReader {
   Registry& registry_;
   ImageGraph& graph_;
   const std::stop_token& stop_;
+  std::string repository_;                                     // that is being read
   std::set<std::tuple<std::string, Role, std::string>> seen_;  // with the platform
   std::size_t fetched_ = 0;
   std::uint64_t blob_bytes_ = 0;
 };
 
 }  // namespace
+
+KeylessAnnotations ReadKeylessAnnotations(const Json& layer) {
+  const Json& annotations = ValueAt(layer, {"annotations"});
+  return {MemberText(annotations, "dev.sigstore.cosign/certificate"),
+          MemberText(annotations, "dev.sigstore.cosign/bundle"),
+          MemberText(annotations, "dev.sigstore.cosign/rfc3161timestamp")};
+}
 
 Result<ParsedManifest> ParseManifest(const Manifest& manifest) {
   if (!HasAtMostValues(manifest.bytes, kMaxManifestValues))
@@ -194,9 +215,10 @@ Result<ParsedManifest> ParseManifest(const Manifest& manifest) {
 }
 
 Result<ImageGraph> ReadImageGraph(Registry& registry, const std::string& repository, const std::string& digest,
-                                  const std::stop_token& stop) {
+                                  const std::stop_token& stop, const std::vector<std::string>& signature_repositories) {
   ImageGraph graph{repository, digest, {}};
-  if (auto read = GraphReader(registry, graph, stop).Read(); !read) return Fail(std::move(read).error());
+  if (auto read = GraphReader(registry, graph, stop).Read(signature_repositories); !read)
+    return Fail(std::move(read).error());
   return graph;
 }
 

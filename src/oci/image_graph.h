@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/json.h"
 #include "src/base/result.h"
 #include "src/oci/store.h"
 
@@ -20,12 +21,19 @@ inline constexpr std::size_t kMaxManifestValues = 200'000;       // JSON values
 inline constexpr std::uint64_t kMaxBlobBytes = std::uint64_t{128} << 30U;
 inline constexpr std::uint64_t kMaxImageBytes = std::uint64_t{1} << 40U;  // of its blobs together
 
+// The annotations of a layer that cosign's older format signed keyless. "" for one that is absent.
+struct KeylessAnnotations {
+  std::string certificate, log_entry, timestamp;
+};
+KeylessAnnotations ReadKeylessAnnotations(const Json& layer);
+
 struct Descriptor {
   Blob blob;
   std::string media_type;
   std::string platform;         // of an index's entry: "linux/arm64/v8"; "" if it names none
   std::string signature;        // the annotation of cosign's older signatures
   bool is_attestation = false;  // BuildKit's, inside an index
+  KeylessAnnotations keyless{};
 };
 
 struct ParsedManifest {
@@ -51,17 +59,23 @@ struct GraphNode {
   ParsedManifest parsed;
   std::string platform, tag;
   bool is_filtered = false;  // it lacks layers that its config lists
+  std::string repository{};  // where it was read, if that is not the graph's repository
 };
 
 struct ImageGraph {
   std::string repository, digest;
   std::vector<GraphNode> nodes;  // each after those that it needs; one for each time that an index lists it
   std::size_t manifest_bytes = 0;
+  const std::string& RepositoryOf(const GraphNode& node) const {
+    return node.repository.empty() ? repository : node.repository;
+  }
 };
 
 // Only a 404 means that an image has no signatures. Errors: the registry's; kInvalid above the limits.
+// Attachments are also looked for in `signature_repositories` (cosign's COSIGN_REPOSITORY).
 Result<ImageGraph> ReadImageGraph(Registry& registry, const std::string& repository, const std::string& digest,
-                                  const std::stop_token& stop);
+                                  const std::stop_token& stop,
+                                  const std::vector<std::string>& signature_repositories = {});
 
 // "sha256-<hex>": the tag that lists a manifest's referrers, in a registry without the referrers API.
 std::string ReferrersTag(const std::string& digest);

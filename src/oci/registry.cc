@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <mutex>
 #include <optional>
 #include <utility>
 
@@ -22,6 +24,7 @@ namespace {
 constexpr int kMaxPages = 20;
 constexpr std::size_t kMaxListValues = 200'000;
 constexpr int kMaxTagPages = 2'000;
+constexpr std::size_t kTagsInPage = 1'000;
 constexpr std::size_t kMaxTagPage = 16 * 1024 * 1024;  // distribution 2.8 sends all tags in one
 
 Status CheckDigest(std::string_view bytes, std::string_view digest) {
@@ -37,6 +40,34 @@ Result<http::Origin> OriginOf(const RegistryOptions& options) {
   return origin;
 }
 
+// Manifests by repository and tag. Thread-safe.
+class TagCache {
+ public:
+  using Key = std::pair<std::string, std::string>;
+
+  std::optional<Manifest> Get(const Key& key) {
+    const std::scoped_lock lock(mutex_);
+    const auto it = manifests_.find(key);
+    return it == manifests_.end() ? std::nullopt : std::optional(it->second);
+  }
+
+  void Put(const Key& key, const Manifest& manifest) {
+    const std::scoped_lock lock(mutex_);
+    // Replaced manifests still count, so that the cache also drops tags which are no longer read.
+    if ((added_ += manifest.bytes.size() + kEntryBytes) > kMaxBytes) {
+      manifests_.clear();
+      added_ = manifest.bytes.size();
+    }
+    manifests_[key] = manifest;
+  }
+
+ private:
+  static constexpr std::size_t kMaxBytes = 8 * 1024 * 1024, kEntryBytes = 512;
+  std::mutex mutex_;
+  std::map<Key, Manifest> manifests_;  // guarded by mutex_
+  std::size_t added_ = 0;              // guarded by mutex_
+};
+
 class HttpRegistry final : public Store {
  public:
   HttpRegistry(RegistryOptions options, http::Origin origin, Transport transport, Clock& clock)
@@ -45,6 +76,11 @@ class HttpRegistry final : public Store {
   Result<Manifest> GetManifest(const std::string& repository, const std::string& reference,
                                std::stop_token stop) override {
     const std::string doing = fmt::format("read the manifest {}/{}:{}", options_.host, NameOf(repository), reference);
+    if (auto cached = tags_.Get({repository, reference})) {
+      auto digest = HeadDigest(repository, reference, stop);
+      if (!digest) return Fail(std::move(digest).error().While(doing));
+      if (*digest == cached->digest) return *std::move(cached);
+    }
     auto reply = session_.Fetch(Request(repository, "manifests/" + reference, kMaxManifest), stop);
     if (!reply) return Fail(std::move(reply).error().While(doing));
     Manifest manifest{"sha256:" + crypto::Sha256Hex(reply->body), "", std::move(reply->body)};
@@ -52,6 +88,7 @@ class HttpRegistry final : public Store {
       manifest.media_type = type->substr(0, type->find(';'));
     if (IsSha256Digest(reference) && manifest.digest != reference)
       return Fail(Error::Invalid(fmt::format("{}: the response has the digest {}", doing, manifest.digest)));
+    if (options_.cache_tags && !IsSha256Digest(reference)) tags_.Put({repository, reference}, manifest);
     return manifest;
   }
 
@@ -89,7 +126,9 @@ class HttpRegistry final : public Store {
   Result<std::vector<std::string>> ListTags(const std::string& repository, const std::stop_token& stop) override {
     const std::string doing = fmt::format("list the tags of {}/{}", options_.host, NameOf(repository));
     std::vector<std::string> tags;
-    RegistryRequest request = Request(repository, "tags/list?n=1000", kMaxTagPage);
+    RegistryRequest request = Request(repository, fmt::format("tags/list?n={}", kTagsInPage), kMaxTagPage);
+    const std::string first_page = request.target;
+    std::string last;
     for (int page = 0; !request.target.empty(); ++page) {
       auto reply = session_.Fetch(request, stop);
       if (!reply) return Fail(std::move(reply).error().While(doing));
@@ -101,23 +140,27 @@ class HttpRegistry final : public Store {
       if (list == nullptr || tags.size() + list->size() > kMaxTags)
         return Fail(
             Error::Invalid(fmt::format("{}: there are more than {} tags or {} pages", doing, kMaxTags, kMaxTagPages)));
+      const std::string before = std::exchange(last, list->empty() ? "" : TextOrEmpty(list->back()));
+      if (!last.empty() && last == before) break;  // it ignores `last`, and has sent the same page again
       for (const Json& tag : *list)
         if (std::string text = TextOrEmpty(tag); IsTag(text)) tags.push_back(std::move(text));
       auto next = NextPage(reply->headers);
       if (!next) return Fail(std::move(next).error().While(doing));
       request.target = *std::move(next);
+      // The specification does not require a Link after a full page.
+      if (request.target.empty() && list->size() == kTagsInPage && IsTag(last))
+        request.target = fmt::format("{}&last={}", first_page, last);
     }
     return tags;
   }
 
   Result<std::string> ResolveTag(const std::string& repository, const std::string& tag,
                                  const std::stop_token& stop) override {
-    auto reply = session_.Fetch(Request(repository, "manifests/" + tag, kMaxManifest, "HEAD"), stop);
-    if (!reply && reply.error().http_status != 405)
+    auto digest = HeadDigest(repository, tag, stop);
+    if (!digest)
       return Fail(
-          std::move(reply).error().While(fmt::format("resolve {}/{}:{}", options_.host, NameOf(repository), tag)));
-    const std::string* digest = reply ? http::Find(reply->headers, "Docker-Content-Digest") : nullptr;
-    if (digest != nullptr && IsSha256Digest(*digest)) return *digest;
+          std::move(digest).error().While(fmt::format("resolve {}/{}:{}", options_.host, NameOf(repository), tag)));
+    if (!digest->empty()) return digest;
     auto manifest = GetManifest(repository, tag, stop);
     if (!manifest) return Fail(std::move(manifest).error());
     return std::move(manifest->digest);
@@ -156,6 +199,14 @@ class HttpRegistry final : public Store {
   }
 
  private:
+  // Returns "" if the registry does not answer HEAD with a digest.
+  Result<std::string> HeadDigest(const std::string& repository, const std::string& tag, const std::stop_token& stop) {
+    auto reply = session_.Fetch(Request(repository, "manifests/" + tag, kMaxManifest, "HEAD"), stop);
+    if (!reply && reply.error().http_status != 405) return Fail(std::move(reply).error());
+    const std::string* digest = reply ? http::Find(reply->headers, "Docker-Content-Digest") : nullptr;
+    return digest != nullptr && IsSha256Digest(*digest) ? *digest : "";
+  }
+
   std::string NameOf(const std::string& repository) const {
     return options_.prefix.empty() ? repository : options_.prefix + "/" + repository;
   }
@@ -219,6 +270,7 @@ class HttpRegistry final : public Store {
 
   const RegistryOptions options_;
   Session session_;
+  TagCache tags_;
 };
 
 }  // namespace

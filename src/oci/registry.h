@@ -32,6 +32,9 @@ struct RegistryOptions {
   std::string prefix{};                       // of every repository, such as a project: "quarantine"
   int retries = 0;                            // of a request after a 429, a 5xx or a broken connection
   std::size_t max_referrers = kMaxReferrers;
+  // Keeps manifests that were read by tag, and downloads one again only if a HEAD request shows that the tag has moved.
+  // Docker Hub counts each download as a pull.
+  bool cache_tags = false;
 };
 
 struct Manifest {

@@ -445,6 +445,61 @@ airlock.evaluator.resources:
   with: {airlock: {enabled: true}}
   good: [{limits: {memory: 2Gi}}]
   bad: [much]
+airlock.scanner.enabled:
+  with: &scanner
+    airlock: &with_scanner
+      enabled: true
+      scanner: {enabled: true, image: registry.example.org/trivy, keySecretName: key, database: {persistentVolumeClaim: {claimName: db}}}
+  good: [false]
+  bad: ["yes"]
+airlock.scanner.tool:
+  with: *scanner
+  good: [grype]
+  bad: [clair]
+airlock.scanner.image:
+  with: *scanner
+  good: ["registry.example.org/grype:v0.110.0"]
+  bad: ["", two words]
+airlock.scanner.program:
+  with: *scanner
+  good: [/usr/local/bin/trivy]
+  bad: [trivy --quiet]
+airlock.scanner.database:
+  with: {airlock: {enabled: true, scanner: {enabled: true, image: trivy, keySecretName: key, database: {nfs: {server: a, path: /a}}}}}
+  good: [{nfs: {server: nfs.example.org, path: /trivy}}]
+  bad: [db, {emptyDir: {}, nfs: {server: b, path: /b}}]
+airlock.scanner.keySecretName:
+  with: *scanner
+  good: [scanner-key]
+  bad: ["", Key]
+airlock.scanner.registryLoginSecretName:
+  with: *scanner
+  good: [scanner-logins]
+  bad: [Logins]
+airlock.scanner.schedule:
+  with: *scanner
+  good: ["@hourly"]
+  bad: ["", 10]
+airlock.scanner.rescanAfter:
+  with: *scanner
+  good: [12h]
+  bad: [1d, 0h]
+airlock.scanner.env:
+  with: *scanner
+  good: [[{name: GRYPE_DB_MAX_ALLOWED_BUILT_AGE, value: 240h}]]
+  bad: [[{value: a}], {a: b}]
+airlock.scanner.egress:
+  with: {airlock: *with_scanner, networkPolicy: {apiServer: {cidrs: [10.0.0.1/32]}}}
+  good: [[{to: [{ipBlock: {cidr: 192.0.2.7/32}}]}]]
+  bad: [[all]]
+airlock.scanner.nodeSelector:
+  with: *scanner
+  good: [{zone: dmz}]
+  bad: [{zone: 1}]
+airlock.scanner.resources:
+  with: *scanner
+  good: [{limits: {memory: 4Gi}}]
+  bad: [much]
 
 nameOverride:
   good: [other]

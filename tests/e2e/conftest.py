@@ -108,7 +108,15 @@ def ciphertext(tenant: Tenant) -> str:
 
 
 @pytest.fixture
-def channel(cluster: RealCluster, registries: Registries, installation: Installation, cleanup: ExitStack) -> Channel:
-    created = Channel(cluster, registries, installation, f"shop{next(NUMBERS)}")
-    cleanup.callback(created.remove)
-    return created
+def new_channel(cluster: RealCluster, registries: Registries, installation: Installation, cleanup: ExitStack) -> Callable[[], Channel]:
+    def create() -> Channel:
+        created = Channel(cluster, registries, installation, f"shop{next(NUMBERS)}")
+        cleanup.callback(created.remove)
+        return created
+
+    return create
+
+
+@pytest.fixture
+def channel(new_channel: Callable[[], Channel]) -> Channel:
+    return new_channel()

@@ -21,10 +21,9 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto statement = ParseStatement(fuzz::Text(data, size), *content);
   if (!statement) return 0;
   for (const PackageChange& one : ComparePackages({}, content->packages).added) printable(one.name + one.after);
-  VexIndex vex;
-  vex.Add(content->statements, WallTime::max());
-  if (const VexStatement* found = vex.Find({.id = "CVE-1", .purl = "pkg:deb/a@1"}, {"acme/web", {"sha256:ab"}}))
-    printable(found->status);
+  VexIndex vex(WallTime::max());
+  vex.Add(content->statements);
+  printable(vex.Find({.id = "CVE-1", .purl = "pkg:deb/a@1"}, {"acme/web", {"sha256:ab"}, "linux/amd64", "1.0"}).text);
 
   const ImageEvidence image{
       "web", "acme/web", "sha256:ab", {{"", "sha256:ab"}}, {{"d", 0, true, {"k"}, {"k"}, {"k"}, *statement}}};
@@ -35,7 +34,8 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
                [&](const Document&) { return Result<std::shared_ptr<const Content>>(content); });
   for (const Check& check : evaluation.checks) printable(check.message);
   if (evaluation.checks.back().verdict == Verdict::kPassed)
-    fuzz::Must(statement->kind == Kind::kReport && statement->error.empty() && content->findings.empty(),
+    fuzz::Must(statement->kind == Kind::kReport && statement->error.empty() && content->findings.empty() &&
+                   statement->gaps.empty(),
                "only a clean report passes");
   return 0;
 }

@@ -275,7 +275,7 @@ spec:
                     format: int32
                     type: integer
                   blocking:
-                    description: The first 200 ids of the vulnerabilities above maxSeverity.
+                    description: The first 200 ids of the vulnerabilities above maxSeverity, and of the gaps in its scans.
                     items:
                       maxLength: 128
                       type: string
@@ -374,7 +374,7 @@ spec:
                 items:
                   properties:
                     id:
-                      description: The key's id.
+                      description: The id of the key or keyless identity, or unsigned.
                       type: string
                     image:
                       description: The image's name in spec.images.

@@ -22,3 +22,9 @@
 {{- define "rempart.evaluatorLabels" -}}
 {{ include "rempart.labels" . | replace "component: operator" "component: evaluator" }}
 {{- end -}}
+{{- define "rempart.scannerSelector" -}}
+{{ include "rempart.selector" . | replace "component: operator" "component: scanner" }}
+{{- end -}}
+{{- define "rempart.scannerLabels" -}}
+{{ include "rempart.labels" . | replace "component: operator" "component: scanner" }}
+{{- end -}}

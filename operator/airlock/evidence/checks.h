@@ -22,11 +22,13 @@ struct Document {
   // The names of the keys that signed it, by the list that has them.
   std::vector<std::string> suppliers, scanners, vex_authors;
   Statement statement;
+  std::vector<std::string> builders{};  // those of evidence.provenance.signers
 };
 
 struct Platform {
   std::string name;  // "linux/amd64"; "" for an image that is not an index
   std::string digest;
+  std::string config{};  // the digest of its config, which scanners call the image's ID
 };
 
 struct ImageEvidence {
@@ -35,6 +37,9 @@ struct ImageEvidence {
   std::vector<Platform> platforms;
   std::vector<Document> documents;
   std::size_t ignored = 0;  // attestations that are unreadable, too large, or signed by no key of the airlock
+  std::set<std::string> unusable_signatures{}, unusable_attestations{};  // for airlock::ListUnusable
+  bool is_unsigned = false;                                              // the airlock accepts it without a signature
+  std::string tag{}, registry{};                                         // see VexSubject
 };
 
 enum class Verdict { kPassed, kError, kFailed };  // the worst last
@@ -51,7 +56,7 @@ struct RatedFinding {
   enum class State { kBlocking, kAccepted, kTolerated, kDismissed };
   Finding finding;
   State state = State::kBlocking;
-  std::string vex;  // the statement that dismisses it
+  std::string vex;  // see VexVerdict::text
 };
 
 struct Evaluation {
@@ -63,9 +68,16 @@ struct Terms {
   WallTime at{};                                // the reports' age is measured at this time
   std::optional<std::set<std::string>> pinned;  // if set, only these documents count
   std::set<std::string> accepted;               // ids of findings
+  // If set, the reports and VEX statements dated before `at` count beside the pinned ones.
+  bool with_earlier_evidence = false;
+  // For approvals without EvidenceTerms::covers_gaps. What was not checked when they were signed does not void them.
+  bool ignores_gaps = false;
 };
 
 using LoadContent = std::function<Result<std::shared_ptr<const Content>>(const Document& document)>;
+
+// Returns the platforms that need evidence.
+std::vector<Platform> PlatformsToCheck(const ImageEvidence& evidence, const api::EvidencePolicy& policy);
 
 Evaluation Evaluate(const ImageEvidence& evidence, const api::EvidencePolicy& policy, const Terms& terms,
                     const LoadContent& load);
@@ -77,6 +89,8 @@ std::vector<const Document*> SelectSboms(const ImageEvidence& evidence, const ap
 // Returns the first check with the worst verdict; null if there are no checks.
 const Check* WorstOf(const std::vector<Check>& checks);
 
-inline constexpr const char* kVulnerable = "Vulnerable";  // the reason of a check that accepting findings can fix
+// The reasons of a check that accepting findings can fix.
+inline constexpr const char *kVulnerable = "Vulnerable", *kIncompleteScan = "IncompleteScan";
+inline bool IsAcceptable(const Check& check) { return check.reason == kVulnerable || check.reason == kIncompleteScan; }
 
 }  // namespace rempart::evidence

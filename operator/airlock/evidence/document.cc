@@ -19,13 +19,6 @@ constexpr std::size_t kMaxEnvelopeSignatures = 16, kMaxStatementSubjects = 1'024
 // Anybody can attach an envelope, but a statement is parsed only after its signature is verified.
 constexpr std::size_t kMaxEnvelopeValues = 100'000, kMaxStatementValues = 12'000'000;
 
-Status ParseProvenance(kube::View predicate, Statement& statement, Content& /*content*/) {
-  const bool is_v1 = predicate["runDetails"].exists();
-  statement.format = is_v1 ? "SLSA v1" : "SLSA v0.2";
-  statement.builder = UrlAt((is_v1 ? predicate["runDetails"] : predicate)["builder"]["id"]);
-  return statement.builder.empty() ? Fail(Error::Invalid("it names no builder")) : Status();
-}
-
 struct PredicateType {
   std::string_view name;
   Kind kind;
@@ -51,6 +44,13 @@ constexpr std::array<PredicateType, 13> kPredicateTypes{{
 // Protobuf's JSON may have either spelling.
 kube::View EitherOf(kube::View object, std::string_view name, std::string_view other) {
   return object[name].exists() ? object[name] : object[other];
+}
+
+std::string BundleWithoutEnvelope(kube::View bundle) {
+  const kube::View type = EitherOf(bundle, "mediaType", "media_type");
+  const kube::View material = EitherOf(bundle, "verificationMaterial", "verification_material");
+  if (!type.exists() || !material.exists()) return {};
+  return fmt::format(R"({{"mediaType":{},"verificationMaterial":{}}})", type.Minified(), material.Minified());
 }
 
 }  // namespace
@@ -94,13 +94,13 @@ Result<Envelope> ParseEnvelope(std::string json) {
     std::string().swap(json);  // each step frees the one before: these are copies of a large SBOM
     if (!root) return Fail(root.error());
     const kube::View bundled = EitherOf(*root, "dsseEnvelope", "dsse_envelope");
+    if (bundled.exists()) envelope.bundle = BundleWithoutEnvelope(*root);
     const kube::View dsse = bundled.exists() ? bundled : *root;
     if (EitherOf(dsse, "payloadType", "payload_type").Str() != kInTotoPayload ||
         dsse["signatures"].Size() > kMaxEnvelopeSignatures)
       return refuse();
-    dsse["signatures"].ForEachElement([&](kube::View one) {
-      if (auto signature = crypto::DecodeBase64(one["sig"].Str())) envelope.signatures.push_back(*std::move(signature));
-    });
+    dsse["signatures"].ForEachElement(
+        [&](kube::View one) { envelope.signatures.push_back(crypto::DecodeBase64(one["sig"].Str()).value_or("")); });
     payload = crypto::DecodeBase64(dsse["payload"].Str());
   }
   if (!payload) return refuse();

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "operator/api/reception.h"
@@ -29,11 +30,20 @@ struct Finding {
   std::vector<std::string> aliases;
   std::string package, version, purl, fixed_in;
   api::Severity severity = api::Severity::kUnknown;
+  std::string program{};  // the package URL of the Go or Rust program that the package is compiled into; "" for none
+  bool is_gap = false;    // not a vulnerability, but something that the scanner could not evaluate; `package` says what
 };
 
+// The ids of gaps. Approvers accept them by these names, so they never change.
+inline constexpr const char *kEndOfLifeGap = "GAP-END-OF-LIFE", *kUnknownSystemGap = "GAP-UNKNOWN-SYSTEM",
+                            *kNoPackagesGap = "GAP-NO-PACKAGES", *kUnidentifiedImageGap = "GAP-UNIDENTIFIED-IMAGE",
+                            *kOldDatabaseGap = "GAP-OLD-DATABASE";
+inline Finding Gap(const char* id, std::string what) { return {.id = id, .package = std::move(what), .is_gap = true}; }
+
 struct VexProduct {
-  std::vector<std::string> ids;            // package URLs, image references or digests
+  std::vector<std::string> ids;            // package URLs or image references
   std::vector<std::string> subcomponents;  // package URLs; empty for the whole product
+  std::string hash{};                      // "sha256:…"; "" for none
 };
 
 struct VexStatement {
@@ -42,6 +52,7 @@ struct VexStatement {
   bool dismisses = false;
   std::string status;  // with its justification
   WallTime time{};
+  bool lacks_justification = false;  // it says not_affected, and does not dismiss
 };
 
 // The large part of a statement.
@@ -60,7 +71,12 @@ struct Statement {
   std::string builder;
   std::optional<WallTime> scanned;
   std::string scanned_platform;              // "linux/amd64", if the report says
-  std::vector<std::string> scanned_digests;  // of the image, if the report says
+  std::vector<std::string> scanned_digests;  // under which the image was pulled, if the report says
+  std::vector<std::string> scanned_ids{};    // digests of the scanned manifest and of its config, if the report says
+  std::optional<WallTime> database_built{};  // of the scanner
+  std::vector<Finding> gaps{};
+  std::string source_repository{};  // of provenance: "https://github.com/acme/web"
+  bool of_build_stage = false;      // an SBOM of BuildKit that does not describe the final image
 };
 
 // An in-toto statement. Errors: kInvalid, if it is none. A predicate that cannot be read sets Statement::error.
@@ -71,6 +87,7 @@ struct Envelope {
   std::string message;  // the bytes that are signed
   std::size_t payload_at = 0;
   std::vector<std::string> signatures;
+  std::string bundle{};  // JSON with a bundle's mediaType and verificationMaterial; "" if it is not a bundle
   std::string_view payload() const { return std::string_view(message).substr(payload_at); }
 };
 Result<Envelope> ParseEnvelope(std::string json);

@@ -3,10 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <mutex>
 #include <utility>
 
 #include "operator/airlock/release/image_signature.h"
+#include "operator/airlock/release/signature_check.h"
+#include "operator/airlock/rollout/version.h"
+#include "src/base/json.h"
 #include "src/oci/copy.h"
 
 namespace rempart::evidence {
@@ -21,7 +25,7 @@ constexpr std::size_t kMaxAttachmentConfig = 512 * 1024;  // cosign lists each l
 constexpr std::size_t kLargeDocument = 4 * 1024 * 1024;
 
 bool IsSignedType(const oci::Descriptor& layer) {
-  return layer.media_type == airlock::kSimpleSigningType || layer.media_type == airlock::kBundleType ||
+  return layer.media_type == airlock::kSimpleSigningType || airlock::IsBundleType(layer.media_type) ||
          layer.media_type == kEnvelopeType;
 }
 
@@ -38,32 +42,49 @@ void KeepSubjectsOf(const ImageEvidence& image, Statement& statement) {
   statement.subjects.shrink_to_fit();
 }
 
-template <class Signer>
-std::vector<std::string> SignersAmong(const std::vector<Signer>& signers, const Envelope& envelope) {
-  std::vector<std::string> names;
-  for (const Signer& signer : signers) {
-    const auto verifies = [&](const std::string& signature) { return signer.key.Verify(envelope.message, signature); };
-    if (std::ranges::any_of(envelope.signatures, verifies)) names.push_back(signer.name);
-  }
-  return names;
+std::string KeyOf(const oci::Descriptor& layer) {
+  const oci::KeylessAnnotations& keyless = layer.keyless;
+  return fmt::format("{} {} {} {} {}", layer.blob.digest, layer.blob.size, layer.media_type, layer.signature,
+                     DigestOf(keyless.certificate + '\0' + keyless.log_entry + '\0' + keyless.timestamp));
+}
+
+std::string SupplierRegistryOf(const api::Airlock& airlock) {
+  if (!airlock.reception || !airlock.reception->source) return {};
+  const api::RegistryAddress& source = *airlock.reception->source;
+  return source.prefix.empty() ? source.host : source.host + "/" + source.prefix;
 }
 
 }  // namespace
 
-EvidenceReader::EvidenceReader(api::AirlockPtr airlock, api::ReleaseImage image)
-    : airlock_(std::move(airlock)), image_(std::move(image)) {
-  for (const api::Signatory& one : airlock_->signatories)
-    if (one.SignsFor(image_.repository)) signatories_.push_back(one);
-}
+EvidenceReader::EvidenceReader(api::AirlockPtr airlock, api::ReleaseImage image, const std::string& version)
+    : airlock_(std::move(airlock)),
+      image_(std::move(image)),
+      tag_(image_.tag.empty() ? airlock::TagOfVersion(version) : image_.tag),
+      signatories_(airlock_->SignatoriesFor(image_.repository)) {}
 
-Status EvidenceReader::Read(oci::Registry& registry, const std::stop_token& stop) {
-  auto graph = oci::ReadImageGraph(registry, image_.repository, image_.digest, stop);
+Status EvidenceReader::Read(oci::Registry& registry, const std::stop_token& stop, const SkipAttachment& skip) {
+  // The receiver and an import put signatures beside the image. Another tool leaves them in their own repository.
+  const bool is_received = airlock_->reception && !airlock_->reception->channels.empty();
+  auto graph = oci::ReadImageGraph(
+      registry, image_.repository, image_.digest, stop,
+      is_received ? std::vector<std::string>() : airlock_->SignatureRepositoriesOf(image_.repository));
   if (!graph) return Fail(std::move(graph).error());
   graph_ = *std::move(graph);
-  evidence_ = {.image = image_.name, .repository = image_.repository, .digest = image_.digest};
+  if (skip)
+    std::erase_if(graph_.nodes, [&](const oci::GraphNode& one) { return one.role == Role::kReferrer && skip(one); });
+  elsewhere_.clear();
+  for (const oci::GraphNode& node : graph_.nodes)
+    if (!node.repository.empty())
+      for (const oci::Blob& blob : node.parsed.blobs) elsewhere_.emplace(blob.digest, node.repository);
+  evidence_ = {.image = image_.name,
+               .repository = image_.repository,
+               .digest = image_.digest,
+               .is_unsigned = airlock_->IsUnsigned(image_.repository),
+               .tag = tag_,
+               .registry = SupplierRegistryOf(*airlock_)};
   for (const oci::GraphNode& node : graph_.nodes)
     if (node.role == Role::kImage && !node.parsed.is_index)
-      evidence_.platforms.push_back({node.platform, node.manifest.digest});
+      evidence_.platforms.push_back({node.platform, node.manifest.digest, node.parsed.blobs.front().digest});
   std::erase_if(contents_, [&](const auto& one) { return !used_.contains(one.first); });
   used_.clear();
   Known known;
@@ -74,85 +95,122 @@ Status EvidenceReader::Read(oci::Registry& registry, const std::stop_token& stop
   return read;
 }
 
+const std::string& EvidenceReader::RepositoryOfBlob(const std::string& digest) const {
+  const auto other = elsewhere_.find(digest);
+  return other == elsewhere_.end() ? image_.repository : other->second;
+}
+
 // BuildKit's statements inside an index have no signature of their own. The index's signature covers them.
 Status EvidenceReader::ReadLayers(oci::Registry& registry, bool in_index, Known& known, const std::stop_token& stop) {
   std::vector<std::string> index_signers;
   for (const Document& one : evidence_.documents)
-    if (one.statement.kind == Kind::kSignature) index_signers = one.suppliers;
+    if (in_index && one.statement.kind == Kind::kSignature) index_signers = one.suppliers;
+  if (in_index && evidence_.is_unsigned) index_signers = {signatories_.front().name};
   if (in_index && index_signers.empty()) return {};
   for (const oci::GraphNode& node : graph_.nodes) {
     if (node.role == Role::kImage || node.parsed.is_index || (node.role == Role::kAttestation) != in_index) continue;
     for (const oci::Descriptor& layer : node.parsed.entries) {
-      const std::string key =
-          fmt::format("{} {} {} {}", layer.blob.digest, layer.blob.size, layer.media_type, layer.signature);
-      if (!(in_index ? layer.media_type == kPlainStatementType : IsSignedType(layer)) || known.contains(key)) continue;
+      const std::string key = KeyOf(layer);
+      const bool is_wanted = in_index ? layer.media_type == kPlainStatementType
+                                      : IsSignedType(layer) || airlock::IsSignatureType(layer.media_type);
+      if (!is_wanted || known.contains(key)) continue;
       if (known.size() == kMaxDocuments)
         return Fail(Error::Invalid(fmt::format("the image has more than {} attestations: delete some", kMaxDocuments)));
       const auto before = known_.find(key);
       auto read = before == known_.end() ? ReadLayer(registry, layer, stop) : before->second;
       if (!read) return Fail(std::move(read).error());
-      std::optional<Document>& document = known[key] = *std::move(read);
-      if (!document) {
-        ++evidence_.ignored;
-        continue;
-      }
-      if (in_index) document->suppliers = index_signers;
-      KeepSubjectsOf(evidence_, document->statement);
-      evidence_.documents.push_back(*document);
+      if (auto& document = read->document) KeepSubjectsOf(evidence_, document->statement);
+      AddLayer(known[key] = *std::move(read), index_signers);
     }
   }
   return {};
 }
 
-Result<std::optional<Document>> EvidenceReader::ReadLayer(oci::Registry& registry, const oci::Descriptor& layer,
-                                                          const std::stop_token& stop) {
-  if (layer.blob.size > kMaxDocumentBytes) return std::nullopt;
-  // Not bounded by the descriptor: one with a wrong size is ignored, but a damaged blob may be the newest report.
-  auto bytes = registry.GetBlob(image_.repository, layer.blob.digest, kMaxDocumentBytes, stop);
-  if (!bytes) return Fail(std::move(bytes).error());
-  if (bytes->size() != layer.blob.size) return std::nullopt;
-  Document document{
-      .digest = layer.blob.digest, .size = layer.blob.size, .enveloped = layer.media_type != kPlainStatementType};
-  if (bytes->size() <= airlock::kMaxSignatureBytes &&
-      (layer.media_type == airlock::kSimpleSigningType || layer.media_type == airlock::kBundleType)) {
-    const airlock::SignatureLayer signature{layer.media_type, *bytes, layer.signature};
-    document.suppliers = airlock::SignatoriesOf({&signature, 1}, image_.digest, signatories_);
-    document.statement = {.kind = Kind::kSignature, .subjects = {image_.digest}};
-    if (!document.suppliers.empty()) return document;
+// `index_signers`: empty unless the layer is a statement inside the index.
+void EvidenceReader::AddLayer(const Layer& layer, const std::vector<std::string>& index_signers) {
+  evidence_.unusable_signatures.insert(layer.unusable_signatures.begin(), layer.unusable_signatures.end());
+  evidence_.unusable_attestations.insert(layer.unusable_attestations.begin(), layer.unusable_attestations.end());
+  // The digest of an unsigned index pins its SBOM. Its provenance proves nothing: anybody can name a builder.
+  if (!layer.document ||
+      (evidence_.is_unsigned && !index_signers.empty() && layer.document->statement.kind != Kind::kSbom)) {
+    ++evidence_.ignored;
+    return;
   }
-  const auto turn = TakeTurn(bytes->size());
-  Content content;
-  if (document.enveloped) {
-    if (!VerifyEnvelope(*std::move(bytes), document, content)) return std::nullopt;
-  } else if (auto statement = ParseStatement(*bytes, content)) {
-    document.statement = *std::move(statement);
-  } else {
-    return std::nullopt;
-  }
-  return document;
+  Document& document = evidence_.documents.emplace_back(*layer.document);
+  if (!index_signers.empty()) document.suppliers = index_signers;
 }
 
-// The payload is parsed only after a key of the airlock has verified it.
-bool EvidenceReader::VerifyEnvelope(std::string bytes, Document& document, Content& content) const {
-  const auto envelope = ParseEnvelope(std::move(bytes));
-  if (!envelope) return false;
-  document.suppliers = SignersAmong(signatories_, *envelope);
-  if (const auto& reception = airlock_->reception; reception && reception->evidence.vulnerabilities) {
-    document.scanners = SignersAmong(reception->evidence.vulnerabilities->signers, *envelope);
-    document.vex_authors = SignersAmong(reception->evidence.vulnerabilities->vex_signers, *envelope);
+Result<EvidenceReader::Layer> EvidenceReader::ReadLayer(oci::Registry& registry, const oci::Descriptor& layer,
+                                                        const std::stop_token& stop) {
+  if (layer.blob.size > kMaxDocumentBytes) return Layer();
+  // Not bounded by the descriptor: one with a wrong size is ignored, but a damaged blob may be the newest report.
+  auto bytes = registry.GetBlob(RepositoryOfBlob(layer.blob.digest), layer.blob.digest, kMaxDocumentBytes, stop);
+  if (!bytes) return Fail(std::move(bytes).error());
+  if (bytes->size() != layer.blob.size) return Layer();
+  Document document{
+      .digest = layer.blob.digest, .size = layer.blob.size, .enveloped = layer.media_type != kPlainStatementType};
+  std::set<std::string> unusable;
+  if (bytes->size() <= airlock::kMaxSignatureBytes && airlock::IsSignatureType(layer.media_type)) {
+    const airlock::SignatureLayer signature{layer.media_type, *bytes, layer.signature, layer.keyless};
+    document.suppliers = airlock::SignatoriesOf({&signature, 1}, image_.digest, signatories_, &unusable);
+    document.statement = {.kind = Kind::kSignature, .subjects = {image_.digest}};
+    if (!document.suppliers.empty()) return Layer{std::move(document)};
   }
-  if (document.suppliers.empty() && document.scanners.empty() && document.vex_authors.empty()) return false;
-  auto statement = ParseStatement(envelope->payload(), content);
-  if (!statement) return false;
+  const auto turn = TakeTurn(bytes->size());
+  if (document.enveloped) {
+    Layer read = VerifyEnvelope(*std::move(bytes), layer, std::move(document));
+    if (!unusable.empty()) read.unusable_attestations.clear();
+    read.unusable_signatures = std::move(unusable);
+    return read;
+  }
+  Content content;
+  auto statement = ParseStatement(*bytes, content);
+  if (!statement) return Layer();
   document.statement = *std::move(statement);
-  return true;
+  return Layer{std::move(document)};
+}
+
+// The payload is parsed only after a signer of the airlock has verified it.
+EvidenceReader::Layer EvidenceReader::VerifyEnvelope(std::string bytes, const oci::Descriptor& layer,
+                                                     Document document) const {
+  const auto envelope = ParseEnvelope(std::move(bytes));
+  if (!envelope) return {};
+  const Json bundle =
+      ParseJson(envelope->bundle, {.max_bytes = sigstore::kMaxMaterialBytes, .unique_keys = true}).value_or(Json());
+  const api::EvidencePolicy none;
+  const api::EvidencePolicy& policy = airlock_->reception ? airlock_->reception->evidence : none;
+  Layer read;
+  for (const std::string& signature : envelope->signatures) {
+    // A certificate belongs to exactly one signature.
+    airlock::SignatureCheck check(
+        {envelope->message, signature, envelope->payload(), std::string_view(layer.blob.digest).substr(7)},
+        envelope->signatures.size() == 1 ? airlock::ReadKeylessMaterial(bundle, layer.keyless) : std::nullopt);
+    const auto add = [&](std::vector<std::string>& names, const auto& signers) {
+      std::ranges::move(check.SignersAmong(signers), std::back_inserter(names));
+    };
+    add(document.suppliers, signatories_);
+    add(document.builders, policy.provenance_signers);
+    if (const auto& scans = policy.vulnerabilities) {
+      add(document.scanners, scans->signers);
+      add(document.vex_authors, scans->vex_signers);
+    }
+    if (check.is_keyless()) read.unusable_attestations.insert("an attestation with " + check.Describe());
+  }
+  if (document.suppliers.empty() && document.builders.empty() && document.scanners.empty() &&
+      document.vex_authors.empty())
+    return read;
+  Content content;
+  auto statement = ParseStatement(envelope->payload(), content);
+  if (!statement) return {};
+  document.statement = *std::move(statement);
+  return {std::move(document)};
 }
 
 LoadContent EvidenceReader::Loader(oci::Registry& registry, const std::stop_token& stop) {
   return [this, &registry, stop](const Document& document) -> Result<std::shared_ptr<const Content>> {
     used_.insert(document.digest);
     if (const auto kept = contents_.find(document.digest); kept != contents_.end()) return kept->second;
-    auto bytes = registry.GetBlob(image_.repository, document.digest, document.size, stop);
+    auto bytes = registry.GetBlob(RepositoryOfBlob(document.digest), document.digest, document.size, stop);
     if (!bytes) return Fail(std::move(bytes).error());
     const auto turn = TakeTurn(bytes->size());
     const auto envelope =

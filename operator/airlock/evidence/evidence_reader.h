@@ -3,6 +3,7 @@
 // under one version of the airlock's rules; one thread at a time.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,12 +20,14 @@ namespace rempart::evidence {
 
 class EvidenceReader {
  public:
-  // `airlock` has a reception.
-  EvidenceReader(api::AirlockPtr airlock, api::ReleaseImage image);
+  // `airlock` has a reception. `version` is the release's.
+  EvidenceReader(api::AirlockPtr airlock, api::ReleaseImage image, const std::string& version = "");
+
+  using SkipAttachment = std::function<bool(const oci::GraphNode&)>;
 
   // Blocks. Returns the registry's errors. There is no partial result, because an unread document might be the newest
-  // report.
-  Status Read(oci::Registry& registry, const std::stop_token& stop);
+  // report. So `skip`, which selects referrers that are not downloaded, is not for a verdict.
+  Status Read(oci::Registry& registry, const std::stop_token& stop, const SkipAttachment& skip = {});
   // These return the results of the last successful Read.
   const oci::ImageGraph& graph() const { return graph_; }
   const ImageEvidence& evidence() const { return evidence_; }
@@ -33,19 +36,26 @@ class EvidenceReader {
   LoadContent Loader(oci::Registry& registry, const std::stop_token& stop);
 
  private:
-  using Known = std::map<std::string, std::optional<Document>>;  // by digest and signature; nothing for an ignored one
+  struct Layer {
+    std::optional<Document> document;  // nothing if it is ignored
+    std::set<std::string> unusable_signatures{}, unusable_attestations{};
+  };
+  using Known = std::map<std::string, Layer>;  // by digest and annotations
 
-  Result<std::optional<Document>> ReadLayer(oci::Registry& registry, const oci::Descriptor& layer,
-                                            const std::stop_token& stop);
+  const std::string& RepositoryOfBlob(const std::string& digest) const;
+  Result<Layer> ReadLayer(oci::Registry& registry, const oci::Descriptor& layer, const std::stop_token& stop);
   Status ReadLayers(oci::Registry& registry, bool in_index, Known& known, const std::stop_token& stop);
-  bool VerifyEnvelope(std::string bytes, Document& document, Content& content) const;
+  void AddLayer(const Layer& layer, const std::vector<std::string>& index_signers);
+  Layer VerifyEnvelope(std::string bytes, const oci::Descriptor& layer, Document document) const;
 
   const api::AirlockPtr airlock_;
   const api::ReleaseImage image_;
-  std::vector<api::Signatory> signatories_;  // for its repository
+  const std::string tag_;
+  const std::vector<api::Signatory> signatories_;  // for its repository
   oci::ImageGraph graph_;
   ImageEvidence evidence_;
   Known known_;
+  std::map<std::string, std::string> elsewhere_;  // the repository of each blob that is not in the image's
   // Caches only the reports and VEX documents used since the previous Read. A year of scans would not fit in memory.
   std::map<std::string, std::shared_ptr<const Content>> contents_;
   std::set<std::string> used_;

@@ -15,6 +15,7 @@ inline constexpr std::size_t kMaxEntries = 500'000;  // packages, findings or st
 
 Status ParseSpdx(kube::View predicate, Statement& statement, Content& content);
 Status ParseCycloneDx(kube::View predicate, Statement& statement, Content& content);
+Status ParseProvenance(kube::View predicate, Statement& statement, Content& content);
 Status ParseScan(kube::View predicate, Statement& statement, Content& content);
 Status ParseOpenVex(kube::View predicate, Statement& statement, Content& content);
 

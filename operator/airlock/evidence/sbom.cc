@@ -39,6 +39,8 @@ Status ParseSpdx(kube::View predicate, Statement& statement, Content& content) {
   if (predicate.AsString()) return Fail(Error::Invalid("it is SPDX as text: attest the JSON with --type spdxjson"));
   statement.format = NameAt(predicate["spdxVersion"]);
   if (!statement.format.starts_with("SPDX-2.")) return Fail(Error::Invalid("its spdxVersion is not SPDX-2.x"));
+  // BuildKit names the image's SBOM "sbom", and those of build stages and of the context "sbom-STAGE".
+  statement.of_build_stage = predicate["name"].Str().starts_with("sbom-");
   predicate["packages"].ForEachElement([&](kube::View package) {
     std::string_view url;
     package["externalRefs"].ForEachElement([&](kube::View reference) {

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "operator/airlock/evidence/predicates.h"
+#include "operator/airlock/evidence/scan_gaps.h"
+#include "src/base/hex.h"
 #include "src/http/header_text.h"
 
 namespace rempart::evidence {
@@ -39,6 +41,20 @@ void NoteTarget(kube::View image, kube::View repo_digests, Statement& statement)
   });
 }
 
+void NoteImageId(kube::View id, Statement& statement) {
+  if (IsSha256Digest(id.Str())) statement.scanned_ids.emplace_back(id.Str());
+}
+
+// Returns the package URL of the program that a result of Trivy is about; "" if it is not about one.
+std::string ProgramOf(kube::View result) {
+  std::string program;
+  if (result["Type"].Str() != "gobinary" && result["Type"].Str() != "rustbinary") return program;
+  result["Packages"].ForEachElement([&](kube::View package) {
+    if (package["Relationship"].Str() == "root") program = UrlAt(package["Identifier"]["PURL"]);
+  });
+  return program;
+}
+
 // False: the entry is not a finding, so the report cannot be trusted to be complete.
 bool AddFinding(Finding finding, Content& content) {
   if (finding.id.empty()) return false;
@@ -50,12 +66,15 @@ Status ParseTrivy(kube::View report, Statement& statement, Content& content) {
   statement.format = "Trivy";
   if (!statement.scanned) statement.scanned = ScanTimeAt(report["CreatedAt"]);
   NoteTarget(report["Metadata"]["ImageConfig"], report["Metadata"]["RepoDigests"], statement);
+  NoteImageId(report["Metadata"]["ImageID"], statement);
+  FindTrivyGaps(report, statement);
   if (report["SchemaVersion"].Int() != 2) return Fail(Error::Invalid("its SchemaVersion is not 2"));
-  bool readable = true, has_packages = false;
+  bool readable = IsListOrAbsent(report["Results"]), has_packages = false;
   report["Results"].ForEachElement([&](kube::View result) {
     const kube::View findings = result["Vulnerabilities"];
     has_packages = has_packages || result["Class"].Str().ends_with("-pkgs") || findings.IsArray();
     readable = readable && result.IsObject() && IsListOrAbsent(findings);
+    const std::string program = ProgramOf(result);
     findings.ForEachElement([&](kube::View one) {
       Finding finding{NameAt(one["VulnerabilityID"]),
                       {},
@@ -63,12 +82,15 @@ Status ParseTrivy(kube::View report, Statement& statement, Content& content) {
                       NameAt(one["InstalledVersion"]),
                       UrlAt(one["PkgIdentifier"]["PURL"]),
                       NameAt(one["FixedVersion"]),
-                      SeverityAt(one["Severity"])};
+                      SeverityAt(one["Severity"]),
+                      program};
       readable = AddFinding(std::move(finding), content) && readable;
     });
   });
   if (!readable) return Fail(Error::Invalid("its Results cannot be read"));
-  return has_packages ? Status() : Fail(Error::Invalid("it has no Results for packages: nothing was scanned"));
+  // An image without packages is a gap, which approvers can accept.
+  if (has_packages || !statement.scanned_ids.empty()) return {};
+  return Fail(Error::Invalid("it has no Results for packages: nothing was scanned"));
 }
 
 Status ParseGrype(kube::View report, Statement& statement, Content& content) {
@@ -76,6 +98,10 @@ Status ParseGrype(kube::View report, Statement& statement, Content& content) {
   if (!statement.scanned) statement.scanned = ScanTimeAt(report["descriptor"]["timestamp"]);
   const kube::View target = report["source"]["target"];
   NoteTarget(target, target["repoDigests"], statement);
+  NoteImageId(target["imageID"], statement);
+  NoteImageId(target["manifestDigest"], statement);
+  for (const kube::View database = report["descriptor"]["db"]; const kube::View at : {database, database["status"]})
+    if (const auto built = ScanTimeAt(at["built"])) statement.database_built = built;
   bool readable = report["matches"].IsArray();
   report["matches"].ForEachElement([&](kube::View match) {
     const kube::View vulnerability = match["vulnerability"], artifact = match["artifact"];
@@ -86,6 +112,8 @@ Status ParseGrype(kube::View report, Statement& statement, Content& content) {
                     UrlAt(artifact["purl"]),
                     "",
                     SeverityAt(vulnerability["severity"])};
+    if (const std::string module = UrlAt(artifact["metadata"]["mainModule"]); !module.empty())
+      finding.program = "pkg:golang/" + module;
     vulnerability["fix"]["versions"].ForEachElement([&](kube::View one) { finding.fixed_in = NameAt(one); });
     // A distribution's advisory can bundle several vulnerabilities, and none of them alone is another name for it.
     if (const kube::View related = match["relatedVulnerabilities"]; related.Size() == 1)
@@ -103,6 +131,9 @@ Status ParseScan(kube::View predicate, Statement& statement, Content& content) {
   const bool is_trivy = report["SchemaVersion"].exists();
   if (!is_trivy && report["descriptor"]["name"].Str() != "grype")
     return Fail(Error::Invalid("its scanner.result is not the JSON of Trivy or Grype"));
+  // Trivy's report does not say how old its database is, so whoever attests it can add that.
+  statement.database_built = ScanTimeAt(predicate["scanner"]["db"]["lastUpdate"]);
+  if (!is_trivy) FindGrypeGaps(report, predicate["metadata"]["packages"], statement);
   if (Status parsed = (is_trivy ? ParseTrivy : ParseGrype)(report, statement, content); !parsed) return parsed;
   return statement.scanned ? Status() : Fail(Error::Invalid("it has no scan time"));
 }

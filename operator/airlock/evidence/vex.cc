@@ -1,25 +1,29 @@
 #include "operator/airlock/evidence/vex.h"
 
 #include <algorithm>
+#include <array>
 #include <tuple>
 #include <utility>
 
 #include "operator/airlock/evidence/predicates.h"
-#include "operator/airlock/evidence/purl.h"
 
 namespace rempart::evidence {
 namespace {
+
+constexpr std::array<std::string_view, 5> kJustifications{
+    "component_not_present", "vulnerable_code_not_present", "vulnerable_code_not_in_execute_path",
+    "vulnerable_code_cannot_be_controlled_by_adversary", "inline_mitigations_already_exist"};
 
 // OpenVEX 0.0.x has plain strings for components.
 std::vector<std::string> IdsOfComponent(kube::View component) {
   std::vector<std::string> ids;
   for (const kube::View id : {component, component["@id"], component["identifiers"]["purl"]})
     if (!id.Str().empty()) ids.push_back(UrlAt(id));
-  if (const kube::View hash = component["hashes"]["sha-256"]; hash.exists()) ids.push_back("sha256:" + NameAt(hash));
   return ids;
 }
 
 void AddSubcomponents(kube::View list, VexProduct& product) {
+  if (list.exists() && !list.IsArray()) product.subcomponents.emplace_back();
   list.ForEachElement([&](kube::View one) {
     const auto ids = IdsOfComponent(one);
     product.subcomponents.insert(product.subcomponents.end(), ids.begin(), ids.end());
@@ -37,45 +41,25 @@ Result<VexStatement> ParseVexStatement(kube::View one, kube::View document) {
   const bool has_old_subcomponents = one["subcomponents"].Size() > 0;
   one["products"].ForEachElement([&](kube::View component) {
     VexProduct& product = statement.products.emplace_back(IdsOfComponent(component));
+    if (const kube::View hash = component["hashes"]["sha-256"]; hash.exists()) product.hash = "sha256:" + NameAt(hash);
     AddSubcomponents(component["subcomponents"], product);
     if (has_old_subcomponents) product.subcomponents.emplace_back();  // of 0.0.x, which are not matched
   });
   if (has_old_subcomponents && statement.products.empty()) statement.products.emplace_back();
   const std::string status = NameAt(one["status"]);
-  const std::string why = NameAt(one["justification"].Str().empty() ? one["impact_statement"] : one["justification"]);
+  const bool has_label = std::ranges::count(kJustifications, one["justification"].Str()) > 0;
+  const std::string why = NameAt(one[has_label ? "justification" : "impact_statement"]);
+  statement.lacks_justification = status == "not_affected" && why.empty();
   statement.dismisses = status == "fixed" || (status == "not_affected" && !why.empty());
   statement.status = why.empty() ? status : status + ": " + why;
-  for (const kube::View at : {one["last_updated"], one["timestamp"], document["timestamp"]}) {
-    const auto time = ParseTime(at.Str());
-    if (!time) continue;
-    statement.time = *time;
-    return statement;
-  }
-  return Fail(Error::Invalid("a statement has no timestamp"));
-}
-
-bool NamesPackage(const std::string& id, const Finding& finding, bool needs_version) {
-  const auto named = ParsePurl(id), found = ParsePurl(finding.purl);
-  return named && found && named->type == found->type && named->name == found->name &&
-         (named->version.empty() ? !needs_version : named->version == found->version);
-}
-
-bool NamesImage(const std::string& id, const VexSubject& subject) {
-  const auto purl = ParsePurl(id);
-  if (!purl) return std::ranges::count(subject.digests, id.substr(id.find('@') + 1)) > 0;
-  if (purl->type != "oci" && purl->type != "docker") return false;
-  if (!purl->version.empty()) return std::ranges::count(subject.digests, purl->version) > 0;
-  // The attestation's subject has already tied the document to this digest.
-  return ("/" + subject.repository).ends_with("/" + purl->name);
-}
-
-bool IsAbout(const VexProduct& product, const Finding& finding, const VexSubject& subject) {
-  if (std::ranges::any_of(product.ids, [&](const std::string& id) { return NamesImage(id, subject); })) {
-    return product.subcomponents.empty() || std::ranges::any_of(product.subcomponents, [&](const std::string& id) {
-             return NamesPackage(id, finding, false);
-           });
-  }
-  return std::ranges::any_of(product.ids, [&](const std::string& id) { return NamesPackage(id, finding, true); });
+  const auto updated = ParseTime(one["last_updated"].Str());
+  const auto known = ParseTime((one["timestamp"].exists() ? one : document)["timestamp"].Str());
+  if (!known && !updated) return Fail(Error::Invalid("a statement has no timestamp"));
+  statement.time = known ? *known : *updated;
+  // The timestamp orders statements. An edit must not lift a dismissal above a later statement that revoked it, but it
+  // may be what changed the status to affected.
+  if (!statement.dismisses && updated) statement.time = std::max(statement.time, *updated);
+  return statement;
 }
 
 }  // namespace
@@ -95,28 +79,48 @@ Status ParseOpenVex(kube::View predicate, Statement& statement, Content& content
   return parsed;
 }
 
-void VexIndex::Add(const std::vector<VexStatement>& statements, WallTime latest) {
+void VexIndex::Add(const std::vector<VexStatement>& statements, std::optional<WallTime> before) {
   for (const VexStatement& statement : statements)
     for (const std::string& id : statement.vulnerabilities)
-      if (!id.empty() && (!statement.dismisses || statement.time <= latest)) by_vulnerability_.emplace(id, &statement);
+      if (!id.empty() && (!before || statement.time < *before)) by_vulnerability_.emplace(id, &statement);
 }
 
-const VexStatement* VexIndex::Find(const Finding& finding, const VexSubject& subject) const {
+VexMatch VexIndex::Match(const VexStatement& statement, const Finding& finding, const VexSubject& subject) const {
+  using enum VexMatch::Level;
+  // It may be about the attestation's subject, but neither Trivy nor Grype applies it.
+  if (statement.products.empty()) return {kPossible, "it names no product"};
+  VexMatch best;
+  for (const VexProduct& product : statement.products)
+    if (VexMatch one = MatchProduct(product, finding, subject); one.level >= best.level) best = std::move(one);
+  if (best.level == kCertain && statement.dismisses && statement.time > latest_)
+    return {kPossible, "it is dated in the future"};
+  return best;
+}
+
+VexVerdict VexIndex::Find(const Finding& finding, const VexSubject& subject) const {
+  using enum VexMatch::Level;
   std::vector<std::string> ids = finding.aliases;
   ids.push_back(finding.id);
   // If two statements have the same time, the one that keeps the finding wins.
   const auto rank = [](const VexStatement& one) { return std::tuple(one.time, !one.dismisses); };
   const VexStatement* latest = nullptr;
+  std::optional<VexMatch> nearest;  // of the dismissals
   for (const std::string& id : ids) {
     for (auto [it, end] = by_vulnerability_.equal_range(id); it != end; ++it) {
       const VexStatement& statement = *it->second;
-      const bool applies = statement.products.empty() ||
-                           std::ranges::any_of(statement.products,
-                                               [&](const VexProduct& one) { return IsAbout(one, finding, subject); });
-      if (applies && (latest == nullptr || rank(statement) > rank(*latest))) latest = &statement;
+      VexMatch match = Match(statement, finding, subject);
+      if (match.level >= (statement.dismisses ? kCertain : kPossible) &&
+          (latest == nullptr || rank(statement) > rank(*latest)))
+        latest = &statement;
+      if (statement.dismisses && (!nearest || match.level > nearest->level)) nearest = std::move(match);
     }
   }
-  return latest;
+  if (latest != nullptr && latest->dismisses) return {true, latest->status};
+  if (latest != nullptr && latest->lacks_justification)
+    return {false, "not_affected needs one of OpenVEX's justifications, or an impact_statement"};
+  if (!nearest) return {};
+  return {false, nearest->level == kCertain && latest != nullptr ? "a later statement says " + latest->status
+                                                                 : nearest->why_not};
 }
 
 }  // namespace rempart::evidence

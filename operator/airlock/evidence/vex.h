@@ -2,28 +2,36 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "operator/airlock/evidence/document.h"
+#include "operator/airlock/evidence/vex_match.h"
 
 namespace rempart::evidence {
 
-// One platform of an image.
-struct VexSubject {
-  std::string repository;
-  std::vector<std::string> digests;  // of its manifest, and of the index
+struct VexVerdict {
+  bool dismisses = false;
+  // The status that dismisses the finding, or why a statement that was meant to does not. "" if there is neither.
+  std::string text;
 };
 
 class VexIndex {
  public:
-  // Adds the statements of a document that was attested for the subject. They must outlive the index. A dismissal dated
-  // after `latest` is skipped, because no later statement could revoke it.
-  void Add(const std::vector<VexStatement>& statements, WallTime latest);
-  // Returns the latest statement about this vulnerability in this image or package; null for none.
-  const VexStatement* Find(const Finding& finding, const VexSubject& subject) const;
+  // A dismissal dated after `latest` does not apply, because no later statement could revoke it.
+  explicit VexIndex(WallTime latest) : latest_(latest) {}
+
+  // Adds the statements of a document that was attested for the subject, or only those dated before `before`. They must
+  // outlive the index.
+  void Add(const std::vector<VexStatement>& statements, std::optional<WallTime> before = std::nullopt);
+  // The latest statement about this vulnerability in this image or package decides.
+  VexVerdict Find(const Finding& finding, const VexSubject& subject) const;
 
  private:
+  VexMatch Match(const VexStatement& statement, const Finding& finding, const VexSubject& subject) const;
+
+  WallTime latest_;
   std::multimap<std::string, const VexStatement*> by_vulnerability_;
 };
 

@@ -37,7 +37,7 @@ Json EvaluationJson(const api::Release& release, const api::Airlock& airlock, co
   if (worst.verdict == evidence::Verdict::kPassed)
     message = fmt::format("{0} of {0} checks passed", evaluation.checks.size());
   if (const auto is_later = [&](const std::string& digest) { return !plan.pinned.contains(digest); };
-      worst.reason == evidence::kVulnerable && !plan.pinned.empty() && std::ranges::any_of(worst.evidence, is_later))
+      evidence::IsAcceptable(worst) && !plan.pinned.empty() && std::ranges::any_of(worst.evidence, is_later))
     message = "according to evidence added after the approval, " + message;
   Json json = {{"uid", release.meta.uid},
                {"attempt", release.attempt},
@@ -48,7 +48,8 @@ Json EvaluationJson(const api::Release& release, const api::Airlock& airlock, co
   std::map<std::string, int> counts;
   std::set<std::string> blocking;
   for (const evidence::RatedFinding& one : evaluation.findings) {
-    if (one.state != FindingState::kDismissed) ++counts[std::string(ToString(one.finding.severity))];
+    if (one.state != FindingState::kDismissed && !one.finding.is_gap)
+      ++counts[std::string(ToString(one.finding.severity))];
     if (one.state <= FindingState::kAccepted && blocking.size() < kMaxListedFindings) blocking.insert(one.finding.id);
   }
   if (!counts.empty()) json["findings"] = counts;

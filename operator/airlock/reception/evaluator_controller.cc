@@ -1,5 +1,7 @@
 #include "operator/airlock/reception/evaluator_controller.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <tuple>
@@ -8,9 +10,9 @@
 #include "operator/airlock/reception/evaluation_status.h"
 #include "operator/airlock/reception/receiver.h"
 #include "operator/airlock/reception/selection.h"
-#include "operator/airlock/reception/version_range.h"
 #include "operator/airlock/release/admission.h"
 #include "operator/airlock/release/release_status.h"
+#include "operator/airlock/rollout/version.h"
 #include "operator/api/conditions.h"
 #include "operator/cache/changes.h"
 #include "src/base/json_members.h"
@@ -28,9 +30,9 @@ constexpr const char* kPromoted = "Promoted";
 // image, and pods use digests.
 Status TagWithVersion(oci::Store& registry, const oci::ImageCopy& image, const std::string& version,
                       const std::stop_token& stop) {
-  const auto taken = registry.ResolveTag(image.repository, TagOfVersion(version), stop);
+  const auto taken = registry.ResolveTag(image.repository, airlock::TagOfVersion(version), stop);
   if (taken || taken.error().kind != ErrorKind::kNotFound) return taken ? Status() : Fail(taken.error());
-  return registry.PutManifest(image.repository, TagOfVersion(version), oci::RootOf(image.graph), stop);
+  return registry.PutManifest(image.repository, airlock::TagOfVersion(version), oci::RootOf(image.graph), stop);
 }
 
 }  // namespace
@@ -69,8 +71,9 @@ void EvaluatorController::EnqueueOnChanges(const kube::Waker& enqueue) {
   });
   stores.airlocks.AddListener([enqueue, &stores](const auto& before, const auto& after) {
     for (const auto& release : stores.ReleasesOf(cache::Changed(before, after).meta.key.name)) {
-      const bool same = before && after && before->rules_digest == after->rules_digest &&
-                        (FindMovedTag(*release, *before) == nullptr) == (FindMovedTag(*release, *after) == nullptr);
+      const bool same =
+          before && after && before->rules_digest == after->rules_digest &&
+          (FindSourceProblem(*release, *before) == nullptr) == (FindSourceProblem(*release, *after) == nullptr);
       if (!same) enqueue.Now(release->meta.key);
     }
   });
@@ -99,12 +102,13 @@ Result<kube::Outcome> EvaluatorController::Reconcile(kube::ReconcileContext& con
 
 std::shared_ptr<EvaluatorController::Readers> EvaluatorController::ReadersOf(const api::Release& release,
                                                                              const api::AirlockPtr& airlock) {
-  const std::string of = release.meta.uid.ToString() + airlock->rules_digest;
+  const std::string of =
+      fmt::format("{} {} {}", release.meta.uid.ToString(), airlock->meta.uid.ToString(), airlock->meta.generation);
   const std::scoped_lock lock(mutex_);
   std::shared_ptr<Readers>& readers = readers_[release.meta.key.name];
   if (readers && readers->of == of) return readers;
   readers = std::make_shared<Readers>(Readers{of, {}});
-  for (const api::ReleaseImage& image : release.images) readers->images.emplace_back(airlock, image);
+  for (const api::ReleaseImage& image : release.images) readers->images.emplace_back(airlock, image, release.version);
   return readers;
 }
 
@@ -143,8 +147,9 @@ Result<kube::Outcome> EvaluatorController::EvaluateAndPromote(Pass& pass) {
   };
   PromotionPlan plan =
       PlanPromotion(release, pass.airlock, cluster_, deps_.stores.ApprovalsOf(release.meta.key.name), on_terms, now);
-  evidence::Evaluation latest = pass.Evaluate({.at = now, .pinned = std::nullopt, .accepted = plan.accepted_ids});
-  if (const api::ReceptionProblem* moved = was_promoted ? nullptr : FindMovedTag(release, pass.airlock)) {
+  evidence::Evaluation latest = pass.Evaluate(
+      {.at = now, .pinned = std::nullopt, .accepted = plan.accepted_ids, .ignores_gaps = plan.ignores_gaps});
+  if (const api::ReceptionProblem* moved = was_promoted ? nullptr : FindSourceProblem(release, pass.airlock)) {
     latest.checks.insert(latest.checks.begin(),
                          {"", "source", evidence::Verdict::kFailed, moved->reason, moved->message});
     plan.allowed = false;

@@ -26,7 +26,7 @@ class EvaluatorController {
  private:
   // The state of one release between reconciles.
   struct Readers {
-    std::string of;  // its uid, and the airlock's rules
+    std::string of;  // its uid, and the airlock's spec
     std::vector<evidence::EvidenceReader> images;
   };
   // One reconcile.

@@ -13,10 +13,17 @@ namespace {
 
 void NoteChange(PromotionPlan& plan, WallTime at) { plan.changes_at = std::min(plan.changes_at.value_or(at), at); }
 
-// "" if the evidence that the approval pins passes.
+std::string WhyNotPassed(const std::vector<evidence::Check>& checks) {
+  const evidence::Check* worst = evidence::WorstOf(checks);
+  if (worst == nullptr) return "nothing was evaluated";
+  return worst->verdict == evidence::Verdict::kPassed ? "" : DescribeCheck(*worst);
+}
+
+// "" if the evidence that the approval pins passes, and so does what was known when it arrived.
 std::string WhyNotCovered(const api::ReleaseApproval& approval, const airlock::EvidenceTerms& signed_terms,
-                          const EvaluateOnTerms& evaluate, WallTime now) {
-  evidence::Terms terms{.at = approval.meta.created, .pinned = signed_terms.digests};
+                          bool was_promoted, const EvaluateOnTerms& evaluate, WallTime now) {
+  evidence::Terms terms{
+      .at = approval.meta.created, .pinned = signed_terms.digests, .ignores_gaps = !signed_terms.covers_gaps};
   std::string expired;
   for (const airlock::AcceptedFinding& one : signed_terms.accepted) {
     if (one.until > now)
@@ -24,12 +31,16 @@ std::string WhyNotCovered(const api::ReleaseApproval& approval, const airlock::E
     else
       expired = "; an acceptance expired at " + FormatTime(one.until);
   }
-  const auto checks = evaluate(terms);
-  const evidence::Check* worst = evidence::WorstOf(checks);
-  if (worst == nullptr) return "nothing was evaluated";
-  return worst->verdict == evidence::Verdict::kPassed
-             ? ""
-             : "in the evidence that it pins, " + DescribeCheck(*worst) + expired;
+  // An earlier evaluator may have promoted it. Today's stricter reading of VEX must not stop that rollout.
+  if (was_promoted && !signed_terms.covers_gaps && expired.empty()) return {};
+  if (const std::string why = WhyNotPassed(evaluate(terms)); !why.empty())
+    return "in the evidence that it pins, " + why + expired;
+  // A report can be attested some time after its scan, and must not stop a rollout then.
+  if (was_promoted) return {};
+  terms.with_earlier_evidence = true;
+  const std::string why = WhyNotPassed(evaluate(terms));
+  return why.empty() ? ""
+                     : "in the evidence from before it arrived, " + why + "; review the release and approve it again";
 }
 
 }  // namespace
@@ -47,8 +58,9 @@ PromotionPlan PlanPromotion(const api::Release& release, const api::Airlock& air
     return has_ended ? airlock::RecallApprovals(release, airlock, cluster, some, {}, api::Language::kEnglish)
                      : airlock::EvaluateApprovals(release, airlock, cluster, some, now);
   };
+  const bool was_promoted = !release.promoted_under.empty() && release.promoted_under == airlock.rules_digest;
   PromotionPlan plan;
-  std::vector<api::ReleaseApprovalPtr> covered;
+  std::vector<api::ReleaseApprovalPtr> covered, without_gaps;
   std::map<std::string, std::vector<api::ReleaseApprovalPtr>> accepting;  // by finding
   std::string problem;
   for (const api::ReleaseApprovalPtr& approval : approvals) {
@@ -56,12 +68,13 @@ PromotionPlan PlanPromotion(const api::Release& release, const api::Airlock& air
     if (signers.empty()) continue;
     const auto terms = airlock::ReadEvidenceTerms(*approval);
     std::string why = terms ? "" : "it pins no evidence: approve again with a current kubectl-rempart";
-    if (terms && !has_ended) why = WhyNotCovered(*approval, *terms, evaluate, now);
+    if (terms && !has_ended) why = WhyNotCovered(*approval, *terms, was_promoted, evaluate, now);
     if (!terms || !why.empty()) {
       problem = fmt::format("; the approval of {} does not count: {}", signers.front(), why);
       continue;
     }
     covered.push_back(approval);
+    if (!terms->covers_gaps) without_gaps.push_back(approval);
     plan.pinned.insert(terms->digests.begin(), terms->digests.end());
     for (const airlock::AcceptedFinding& one : terms->accepted) {
       if (one.until <= now) continue;
@@ -74,6 +87,7 @@ PromotionPlan PlanPromotion(const api::Release& release, const api::Airlock& air
     if (const auto by = count(some); by.enough && by.approvers.size() >= airlock.quorum) plan.accepted_ids.insert(id);
 
   const airlock::Approval quorum = count(covered);
+  plan.ignores_gaps = !without_gaps.empty() && count(without_gaps).enough;
   if (quorum.holds_until) NoteChange(plan, *quorum.holds_until);
   Duration minimum = airlock.reception ? airlock.reception->minimum : Duration();
   if (release.urgent) minimum = std::min(minimum, release.urgent->soak);

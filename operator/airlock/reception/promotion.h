@@ -1,8 +1,9 @@
 // Whether an evaluated release may be copied to the region's registry. Any thread; decides from its arguments alone.
 //
 // Each approval is evaluated against the release evidence that it pins, as of the time when the cluster received it,
-// and with the findings that it accepts. The quorum is counted among those that pass. So a later scan voids no
-// approval, and a finding must be accepted by the whole quorum.
+// and with the findings that it accepts. Until the promotion, it must also cover what was known at that time. The
+// quorum is counted among those that pass. So a later scan voids no approval, and a finding must be accepted by the
+// whole quorum.
 #pragma once
 
 #include <functional>
@@ -30,6 +31,7 @@ struct PromotionPlan {
   std::set<std::string> accepted_ids;   // by a quorum of them
   std::vector<Acceptance> acceptances;  // by any of them
   std::optional<WallTime> changes_at;   // when time alone may change the plan
+  bool ignores_gaps = false;            // the quorum was met by approvals from before scans had gaps
 };
 
 // Evaluates all of the release's images on these terms.

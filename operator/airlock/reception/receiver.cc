@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "operator/airlock/reception/version_range.h"
 #include "operator/airlock/release/release_status.h"
+#include "operator/airlock/rollout/version.h"
+#include "src/base/hex.h"
 #include "src/base/printable.h"
 
 namespace rempart::reception {
@@ -15,12 +17,45 @@ namespace {
 
 constexpr std::size_t kMaxProblemText = 1000;
 
-Status CopyToQuarantine(const Receiver& receiver, const std::vector<api::ReleaseImage>& images,
+// Reads a manifest by digest from the quarantine if it is there, because Docker Hub counts each download as a pull.
+class QuarantineFirst final : public oci::Registry {
+ public:
+  QuarantineFirst(const Receiver& receiver, const std::string& repository)
+      : source_(receiver.source), quarantine_(receiver.quarantine), repository_(repository) {}
+
+  Result<oci::Manifest> GetManifest(const std::string& repository, const std::string& reference,
+                                    std::stop_token stop) override {
+    if (IsSha256Digest(reference)) {
+      auto copy = quarantine_.GetManifest(repository_, reference, stop);
+      // While the quarantine is unavailable nothing can be copied, so no pull is spent.
+      if (copy || copy.error().kind == ErrorKind::kTransient) return copy;
+    }
+    return source_.GetManifest(repository, reference, stop);
+  }
+  Result<std::string> GetBlob(const std::string& repository, const std::string& digest, std::size_t max_bytes,
+                              std::stop_token stop) override {
+    return source_.GetBlob(repository, digest, max_bytes, stop);
+  }
+  Result<std::vector<std::string>> Referrers(const std::string& repository, const std::string& digest,
+                                             std::stop_token stop) override {
+    return source_.Referrers(repository, digest, stop);
+  }
+
+ private:
+  oci::Source& source_;
+  oci::Store& quarantine_;
+  const std::string& repository_;  // the image's, where its attachments are copied to
+};
+
+Status CopyToQuarantine(const Receiver& receiver, const std::vector<api::ReleaseImage>& images, bool is_new,
                         ChannelOutcome& outcome) {
   std::vector<oci::ImageCopy> copies;
   std::size_t bytes = 0;
   for (const api::ReleaseImage& image : images) {
-    auto graph = oci::ReadImageGraph(receiver.source, image.repository, image.digest, receiver.stop);
+    QuarantineFirst known(receiver, image.repository);
+    auto graph =
+        oci::ReadImageGraph(is_new ? static_cast<oci::Registry&>(receiver.source) : known, image.repository,
+                            image.digest, receiver.stop, receiver.airlock.SignatureRepositoriesOf(image.repository));
     if (!graph) return Fail(std::move(graph).error());
     bytes += graph->manifest_bytes;
     if (bytes > oci::kMaxGraphBytes)
@@ -37,14 +72,9 @@ Status CopyToQuarantine(const Receiver& receiver, const std::vector<api::Release
 Result<std::string> CreateRelease(const Receiver& receiver, const std::string& version,
                                   const std::vector<api::ReleaseImage>& images) {
   const std::string& airlock = receiver.airlock.meta.key.name;
-  Json spec = {{"airlock", airlock}, {"channel", receiver.channel.name}, {"version", version}};
-  for (const api::ReleaseImage& image : images) spec["images"].push_back({{"name", image.name}, {"ref", image.ref()}});
   const std::string plain = ReleaseName(receiver.channel.name, version);
   for (const std::string& name : {plain, plain + "-" + DigestOf(airlock + " " + receiver.channel.name).substr(0, 6)}) {
-    const Json manifest = {{"apiVersion", api::kReleases.ApiVersion()},
-                           {"kind", api::kReleases.kind},
-                           {"metadata", {{"name", name}}},
-                           {"spec", spec}};
+    const Json manifest = api::ReleaseManifest(name, airlock, receiver.channel.name, version, images);
     const auto created = receiver.api.Create(api::kReleases, "", manifest.dump(), receiver.stop);
     if (created) return name;
     if (created.error().kind != ErrorKind::kConflict) return Fail(created.error());
@@ -59,58 +89,118 @@ Result<std::string> CreateRelease(const Receiver& receiver, const std::string& v
   return Fail(Error::Invalid("the name " + plain + " is taken by another Release"));
 }
 
+Error SourceProblem(const char* reason, std::string message) {
+  return {ErrorKind::kConflict, std::move(message), reason};
+}
+
+// Whether the supplier still offers the image as it was received. Uses HEAD requests only.
+Status CheckOffered(const Receiver& receiver, const api::Release& release, const api::ReleaseImage& image) {
+  // A Release that records no tag may be written by hand, for images that the supplier never had under its version.
+  const auto followed = std::ranges::find(receiver.channel.images, image.repository, &api::SourceImage::repository);
+  if (followed == receiver.channel.images.end() || (image.tag.empty() && !followed->tag_pattern.empty())) return {};
+  const std::string tag = image.tag.empty() ? airlock::TagOfVersion(release.version) : image.tag;
+  const auto digest = receiver.source.ResolveTag(image.repository, tag, receiver.stop);
+  if (digest == image.digest) return {};
+  if (digest)
+    return Fail(SourceProblem(api::kTagMoved, fmt::format("the tag {}:{} has moved to {} since it was received",
+                                                          image.repository, tag, *digest)));
+  if (digest.error().kind != ErrorKind::kNotFound) return Fail(digest.error());
+  if (image.tag.empty()) return {};
+  return Fail(
+      SourceProblem(api::kWithdrawnBySupplier, fmt::format("the supplier no longer has {}:{}", image.repository, tag)));
+}
+
+bool WasPromoted(const api::Release& release) {
+  return !release.promoted_under.empty() || !release.released_into.empty();
+}
+
+// Suppliers rebuild a version with fixes under the same tag. Versions only grow, so that build is never received.
+void ReportRebuild(const Receiver& receiver, ChannelOutcome& outcome) {
+  if (receiver.state.releases.empty() || !WasPromoted(*receiver.state.releases.front())) return;
+  const api::Release& newest = *receiver.state.releases.front();
+  for (const api::ReleaseImage& image : newest.images) {
+    const Status offered = CheckOffered(receiver, newest, image);
+    if (offered || offered.error().reason != api::kTagMoved) continue;
+    outcome.problems.push_back({newest.version, "PromotedTagMoved",
+                                offered.error().message +
+                                    ", and the region keeps the promoted image. To get the new one, run `kubectl "
+                                    "rempart release create` with a version below the supplier's next one, as "
+                                    "2.4.2-0.rebuild.1 is for a rebuilt 2.4.1"});
+    return;
+  }
+}
+
 void AddProblem(const std::string& version, const Error& error, ChannelOutcome& outcome) {
   outcome.problems.push_back({version, ReasonOf(error), Printable(error.message, kMaxProblemText)});
   if (error.retry_after) outcome.retry_after = std::max<Duration>(outcome.retry_after, *error.retry_after);
 }
 
+void ReceiveNewest(const Receiver& receiver, const std::vector<OfferedVersion>& offered, ChannelOutcome& outcome) {
+  std::vector<std::string> versions;
+  std::ranges::transform(offered, std::back_inserter(versions), &OfferedVersion::version);
+  for (const std::string& version : SelectNewVersions(versions, receiver.state)) {
+    const Status received =
+        receiver.ReceiveNew(*std::ranges::find(offered, version, &OfferedVersion::version), outcome);
+    if (!received) AddProblem(version, received.error(), outcome);
+    // An older version is no substitute for one that is only delayed.
+    if (received || received.error().kind == ErrorKind::kTransient) break;
+  }
+  if (IsBlockedByUnsigned(versions, receiver.state))
+    outcome.problems.push_back({versions.front(), "NotSigned",
+                                "the three newest versions are not signed, and no older one is tried: check "
+                                "spec.signatures, or exclude them by the channel's versions"});
+}
+
 }  // namespace
 
 std::string ReasonOf(const Error& error) {
-  if (error.reason == api::kTagMoved && error.kind == ErrorKind::kConflict) return api::kTagMoved;
+  if (error.kind == ErrorKind::kConflict && api::ReceptionProblem{.reason = error.reason}.BlocksPromotion())
+    return error.reason;
   if (error.kind == ErrorKind::kDenied) return "Denied";
   if (error.kind == ErrorKind::kNotFound) return "NotFound";
   return error.kind == ErrorKind::kInvalid ? "Invalid" : "Unavailable";
 }
 
-const api::ReceptionProblem* FindMovedTag(const api::Release& release, const api::Airlock& airlock) {
+const api::ReceptionProblem* FindSourceProblem(const api::Release& release, const api::Airlock& airlock) {
   const auto report = airlock.reports.find(release.channel);
   if (report == airlock.reports.end()) return nullptr;
   const auto& problems = report->second.problems;
   const auto moved = std::ranges::find_if(problems, [&](const api::ReceptionProblem& one) {
-    return one.reason == api::kTagMoved && one.version == release.version;
+    return one.BlocksPromotion() && one.version == release.version;
   });
   return moved == problems.end() ? nullptr : &*moved;
 }
 
-Result<std::vector<std::string>> ListVersions(oci::Source& source, const api::SourceChannel& channel,
-                                              const std::stop_token& stop) {
+Result<ChannelOffer> ListVersions(oci::Source& source, const api::SourceChannel& channel, const std::stop_token& stop) {
   std::vector<std::vector<std::string>> tags;
   for (const api::SourceImage& image : channel.images) {
     auto listed = source.ListTags(image.repository, stop);
     if (!listed) return Fail(std::move(listed).error());
-    std::erase_if(*listed, [](const std::string& tag) { return !VersionOfTag(tag); });
+    std::erase_if(*listed, [](const std::string& tag) { return tag.starts_with("sha256-"); });  // cosign's
     tags.push_back(*std::move(listed));
   }
-  return CommonVersions(tags, channel.versions);
+  ChannelOffer offer{CommonVersions(channel, tags), ""};
+  if (offer.versions.empty()) offer.why_none = WhyNoVersion(channel, tags);
+  return offer;
 }
 
 Result<std::vector<api::ReleaseImage>> ResolveVersion(oci::Source& source, const api::SourceChannel& channel,
-                                                      const std::string& version, const std::stop_token& stop) {
+                                                      const OfferedVersion& version, const std::stop_token& stop) {
   std::vector<api::ReleaseImage> images;
   for (const api::SourceImage& image : channel.images) {
-    auto digest = source.ResolveTag(image.repository, TagOfVersion(version), stop);
+    const std::string& tag = version.tags.at(images.size());
+    auto digest = source.ResolveTag(image.repository, tag, stop);
     if (!digest) return Fail(std::move(digest).error());
-    images.push_back({image.name, image.repository, *std::move(digest)});
+    images.push_back({image.name, image.repository, *std::move(digest), tag});
   }
   return images;
 }
 
-Status Receiver::ReceiveNew(const std::string& version, ChannelOutcome& outcome) const {
+Status Receiver::ReceiveNew(const OfferedVersion& version, ChannelOutcome& outcome) const {
   const auto images = ResolveVersion(source, channel, version, stop);
   if (!images) return Fail(images.error());
-  if (auto copied = CopyToQuarantine(*this, *images, outcome); !copied) return copied;
-  auto name = CreateRelease(*this, version, *images);
+  if (auto copied = CopyToQuarantine(*this, *images, true, outcome); !copied) return copied;
+  auto name = CreateRelease(*this, version.version, *images);
   if (!name) return Fail(std::move(name).error());
   outcome.created.push_back(*std::move(name));
   return {};
@@ -122,49 +212,43 @@ Status Receiver::Refresh(const api::Release& release, ChannelOutcome& outcome) c
     if (std::ranges::count(channel.images, image.repository, &api::SourceImage::repository) == 0)
       return Fail(
           Error::Invalid(fmt::format("{} is not a repository of this channel in spec.source", image.repository)));
-  if (const std::string tag = TagOfVersion(release.version);
-      release.promoted_under.empty() && release.released_into.empty()) {
-    for (const api::ReleaseImage& image : release.images) {
-      const auto digest = source.ResolveTag(image.repository, tag, stop);
-      if (!digest && digest.error().kind != ErrorKind::kNotFound) return Fail(digest.error());
-      if (!digest || *digest == image.digest) continue;
-      Error moved = Error::Conflict(fmt::format(
-          "the tag {}:{} has moved to {} since it was received; delete the Release {} to receive the new digest",
-          image.repository, tag, *digest, release.meta.key.name));
-      moved.reason = api::kTagMoved;
-      return Fail(std::move(moved));
-    }
+  for (const api::ReleaseImage& image : release.images) {
+    Status offered = WasPromoted(release) ? Status() : CheckOffered(*this, release, image);
+    if (offered) continue;
+    if (offered.error().reason == api::kTagMoved)
+      offered.error().message +=
+          fmt::format("; delete the Release {} to receive the new digest", release.meta.key.name);
+    if (offered.error().reason == api::kWithdrawnBySupplier)
+      offered.error().message += fmt::format("; abort or delete the Release {}", release.meta.key.name);
+    return offered;
   }
-  return CopyToQuarantine(*this, release.images, outcome);
+  return CopyToQuarantine(*this, release.images, false, outcome);
 }
 
 ChannelOutcome Receiver::Poll() const {
   ChannelOutcome outcome;
-  const auto versions = ListVersions(source, channel, stop);
-  if (!versions) AddProblem("", versions.error(), outcome);
-  for (const std::string& version : versions ? SelectNewVersions(*versions, state) : std::vector<std::string>()) {
-    const Status received = ReceiveNew(version, outcome);
-    if (!received) AddProblem(version, received.error(), outcome);
-    // An older version is no substitute for one that is only delayed.
-    if (received || received.error().kind == ErrorKind::kTransient) break;
-  }
-  if (versions && IsBlockedByUnsigned(*versions, state))
-    outcome.problems.push_back({versions->front(), "NotSigned",
-                                "the three newest versions are not signed, and no older one is tried: check "
-                                "spec.signatures, or exclude them by the channel's versions"});
+  const auto offer = ListVersions(source, channel, stop);
+  if (offer)
+    ReceiveNewest(*this, offer->versions, outcome);
+  else
+    AddProblem("", offer.error(), outcome);
   const auto has_approval = [](const api::Release& one) { return !airlock::ReadRecordedApprovals(one).empty(); };
+  // A repository that was deleted has no tag list, and its releases are withdrawn.
+  const bool answers = offer || offer.error().kind == ErrorKind::kNotFound;
   for (const api::ReleasePtr& release : SelectActive(state.releases, has_approval)) {
-    const bool may_ask = versions && outcome.retry_after == Duration::zero();
+    const bool may_ask = answers && outcome.retry_after == Duration::zero();
     const Status refreshed = may_ask ? Refresh(*release, outcome) : Status();
-    const bool moved = !refreshed && ReasonOf(refreshed.error()) == api::kTagMoved;
     // Suppliers delete old images, and the region has its own copy.
     const bool is_gone =
         !refreshed && refreshed.error().kind == ErrorKind::kNotFound && !release->released_into.empty();
     if (!refreshed && !is_gone) AddProblem(release->version, refreshed.error(), outcome);
-    if (moved || (may_ask && refreshed)) continue;
-    // An outage does not move a tag back.
-    if (const api::ReceptionProblem* before = FindMovedTag(*release, airlock)) outcome.problems.push_back(*before);
+    if (refreshed ? may_ask : !is_gone && outcome.problems.back().BlocksPromotion()) continue;
+    // An outage neither moves a tag back nor restores it.
+    if (const api::ReceptionProblem* before = FindSourceProblem(*release, airlock)) outcome.problems.push_back(*before);
   }
+  if (offer && outcome.created.empty() && outcome.retry_after == Duration::zero()) ReportRebuild(*this, outcome);
+  if (offer && offer->versions.empty())
+    outcome.problems.push_back({"", "NoVersion", Printable(offer->why_none, kMaxProblemText)});
   return outcome;
 }
 

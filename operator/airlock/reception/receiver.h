@@ -16,12 +16,14 @@
 
 namespace rempart::reception {
 
-// The channel's versions in `source`, the newest first.
-Result<std::vector<std::string>> ListVersions(oci::Source& source, const api::SourceChannel& channel,
-                                              const std::stop_token& stop);
-// The digests under a version's tag.
+struct ChannelOffer {
+  std::vector<OfferedVersion> versions;  // the newest first
+  std::string why_none;                  // if there are none
+};
+Result<ChannelOffer> ListVersions(oci::Source& source, const api::SourceChannel& channel, const std::stop_token& stop);
+// The digests under a version's tags.
 Result<std::vector<api::ReleaseImage>> ResolveVersion(oci::Source& source, const api::SourceChannel& channel,
-                                                      const std::string& version, const std::stop_token& stop);
+                                                      const OfferedVersion& version, const std::stop_token& stop);
 
 struct ChannelOutcome {
   std::vector<api::ReceptionProblem> problems;
@@ -43,15 +45,16 @@ struct Receiver {
   // Receives the newest new version, and the signatures and attestations that were added to active releases.
   ChannelOutcome Poll() const;
   // Requires a version that WhyNotNew allows.
-  Status ReceiveNew(const std::string& version, ChannelOutcome& outcome) const;
-  // Errors: also one with the reason api::kTagMoved.
+  Status ReceiveNew(const OfferedVersion& version, ChannelOutcome& outcome) const;
+  // Errors: also those with the reasons api::kTagMoved and api::kWithdrawnBySupplier.
   Status Refresh(const api::Release& release, ChannelOutcome& outcome) const;
 };
 
 // A condition's reason for an error of a registry: Unavailable, Denied, NotFound or Invalid.
 std::string ReasonOf(const Error& error);
 
-// Returns the receiver's last report of a moved tag of this release, or null. The result points into `airlock`.
-const api::ReceptionProblem* FindMovedTag(const api::Release& release, const api::Airlock& airlock);
+// Returns the receiver's last report of a problem that blocks this release's promotion, or null. The result points into
+// `airlock`.
+const api::ReceptionProblem* FindSourceProblem(const api::Release& release, const api::Airlock& airlock);
 
 }  // namespace rempart::reception

@@ -65,7 +65,7 @@ Result<kube::Outcome> ReceiverController::Reconcile(kube::ReconcileContext& cont
   for (const std::string& name : outcome.created) log::Info("received a release", {{"release", name}});
 
   // These first: they stop a promotion, so the limit must not cut them off.
-  std::ranges::stable_partition(outcome.problems, [](const auto& one) { return one.reason == api::kTagMoved; });
+  std::ranges::stable_partition(outcome.problems, &api::ReceptionProblem::BlocksPromotion);
   outcome.problems.resize(std::min(outcome.problems.size(), kMaxProblems));
   Json report = {{"checked", FormatTime(deps_.clock.Now())}, {"problems", Json::array()}};
   Duration next = reception.every;

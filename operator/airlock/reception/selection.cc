@@ -1,10 +1,14 @@
 #include "operator/airlock/reception/selection.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cctype>
 #include <map>
 #include <ranges>
 #include <set>
+#include <span>
+#include <tuple>
 #include <utility>
 
 #include "operator/airlock/reception/version_range.h"
@@ -37,20 +41,82 @@ bool IsKnownUnsigned(const api::Release& release) {
   });
 }
 
+bool IsWithdrawnBySupplier(const api::Release& release) {
+  const Json status = api::StatusBefore(release.status_json);
+  return ValueAt(status, {"evaluation", "promotion", "reason"}) == api::kWithdrawnBySupplier;
+}
+
+struct VersionTag {
+  std::string tag;
+  TagVersion read;
+};
+using TagsByVersion = std::map<std::string, VersionTag>;  // by the version without its v, and with three numbers
+
+TagsByVersion ReadTags(const api::SourceImage& image, const std::vector<std::string>& tags) {
+  const TagPattern pattern(image.tag_pattern);
+  // 16 and 16.0 are one version. The longer tag is less likely to move.
+  const auto rank = [](const VersionTag& one) {
+    return std::tuple(-std::ranges::count(one.read.version, '.'), one.read.version, one.tag);
+  };
+  TagsByVersion versions;
+  for (const std::string& tag : tags) {
+    const auto read = pattern.Read(tag);
+    if (!read) continue;
+    std::string key = read->version.substr(read->version.starts_with('v') ? 1 : 0);
+    const std::size_t end = std::min(key.find_first_of("-+"), key.size());
+    for (auto dots = std::ranges::count(key.substr(0, end), '.'); dots < 2; ++dots) key.insert(end, ".0");
+    const VersionTag one{tag, *read};
+    if (const auto [it, added] = versions.try_emplace(key, one); !added && rank(one) < rank(it->second))
+      it->second = one;
+  }
+  return versions;
+}
+
+std::string ExamplesOf(std::vector<std::string> tags) {
+  constexpr std::size_t kExamples = 3;
+  std::erase_if(tags, [](const std::string& tag) { return tag.starts_with("sha256-"); });
+  if (tags.empty()) return " (it has no tags)";
+  return fmt::format(" (it has {})", fmt::join(std::span(tags).last(std::min(tags.size(), kExamples)), ", "));
+}
+
 State StateOf(const api::Release& release) { return airlock::ParseState(release.state).value_or(State::kPending); }
 
 }  // namespace
 
-std::vector<std::string> CommonVersions(const std::vector<std::vector<std::string>>& tags, const std::string& range) {
-  std::map<std::string, std::size_t> lists_with;
-  for (const auto& list : tags)
-    for (const std::string& tag : std::set(list.begin(), list.end()))
-      if (const auto version = VersionOfTag(tag)) ++lists_with[*version];
-  std::vector<std::string> versions;
-  for (const auto& [version, count] : lists_with)
-    if (count == tags.size() && IsInRange(version, range)) versions.push_back(version);
-  std::ranges::sort(versions, IsNewer);
+std::vector<OfferedVersion> CommonVersions(const api::SourceChannel& channel,
+                                           const std::vector<std::vector<std::string>>& tags) {
+  std::vector<TagsByVersion> by_image;
+  for (std::size_t i = 0; i < tags.size(); ++i) by_image.push_back(ReadTags(channel.images.at(i), tags[i]));
+  std::vector<OfferedVersion> versions;
+  if (by_image.empty()) return versions;
+  for (const auto& [key, first] : by_image.front()) {
+    OfferedVersion offered{first.read.version, {}};
+    for (const TagsByVersion& image : by_image)
+      if (const auto it = image.find(key); it != image.end()) offered.tags.push_back(it->second.tag);
+    if (offered.tags.size() == tags.size() && IsInRange(first.read.upstream, channel.versions))
+      versions.push_back(std::move(offered));
+  }
+  std::ranges::sort(versions, IsNewer, &OfferedVersion::version);
   return versions;
+}
+
+std::string WhyNoVersion(const api::SourceChannel& channel, const std::vector<std::vector<std::string>>& tags) {
+  std::vector<std::string> newest;
+  for (std::size_t i = 0; i < tags.size(); ++i) {
+    const api::SourceImage& image = channel.images.at(i);
+    const TagsByVersion versions = ReadTags(image, tags[i]);
+    if (versions.empty())
+      return fmt::format("no tag of {} {}{}: {} the channel's tagPattern", image.repository,
+                         image.tag_pattern.empty() ? "is a version like 2.4.1" : "matches with a version",
+                         ExamplesOf(tags[i]), image.tag_pattern.empty() ? "set" : "check");
+    const auto last =
+        std::ranges::min(std::views::values(versions), IsNewer, [](const VersionTag& one) { return one.read.version; });
+    newest.push_back(image.repository + ":" + last.tag);
+  }
+  return fmt::format(
+      "no version in the channel's range is on every image; the newest tags are {}: check `versions`, and set "
+      "tagPattern for tags like 16.4 or 1.2.3-alpine",
+      fmt::join(newest, ", "));
 }
 
 std::vector<api::ReleasePtr> ReleasesOfChannel(const std::string& airlock, const std::string& channel,
@@ -74,8 +140,9 @@ std::string WhyNotNew(const std::string& version, const ChannelState& state) {
     const auto order = CompareVersions(version, release->version);
     const State its = StateOf(*release);
     if (order == 0) return "it was already received as the Release " + release->meta.key.name;
-    const bool is_out = release->aborted || airlock::IsWithdrawn(its) || its == State::kStopped ||
-                        (release->released_into.empty() && IsKnownUnsigned(*release));
+    const bool is_out =
+        release->aborted || airlock::IsWithdrawn(its) || its == State::kStopped ||
+        (release->released_into.empty() && (IsKnownUnsigned(*release) || IsWithdrawnBySupplier(*release)));
     if (order < 0 && !is_out) return "it is older than the Release " + release->meta.key.name;
   }
   for (const airlock::HistoryEntry& entry : state.history) {

@@ -10,8 +10,16 @@
 
 namespace rempart::reception {
 
-// The versions in the range that every one of the images' tag lists has, the newest first.
-std::vector<std::string> CommonVersions(const std::vector<std::vector<std::string>>& tags, const std::string& range);
+// A version that every image of a channel has a tag for.
+struct OfferedVersion {
+  std::string version;
+  std::vector<std::string> tags;  // of each image
+};
+// Returns the versions in the channel's range, the newest first. `tags` has the tag list of each image.
+std::vector<OfferedVersion> CommonVersions(const api::SourceChannel& channel,
+                                           const std::vector<std::vector<std::string>>& tags);
+// Says why CommonVersions finds none, with examples of the tags.
+std::string WhyNoVersion(const api::SourceChannel& channel, const std::vector<std::vector<std::string>>& tags);
 
 // The cluster's state for one channel of an airlock.
 struct ChannelState {

@@ -74,9 +74,28 @@ std::optional<std::string> VersionOfTag(const std::string& tag) {
   return version;
 }
 
-std::string TagOfVersion(std::string version) {
-  std::ranges::replace(version, '+', '_');
-  return version;
+TagPattern::TagPattern(const std::string& pattern)
+    : pattern_(pattern.empty() ? nullptr : std::make_shared<const re2::RE2>(pattern, re2::RE2::Quiet)) {}
+
+std::optional<TagVersion> TagPattern::Read(const std::string& tag) const {
+  if (!pattern_) {
+    const auto version = VersionOfTag(tag);
+    return version ? std::optional(TagVersion{*version, *version}) : std::nullopt;
+  }
+  static const re2::RE2 valid(R"(v?[0-9]{1,9}(\.[0-9]{1,9}){0,2}(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?)");
+  constexpr std::size_t kMaxVersion = 100;  // leaves room for the revision in a Release's 128 characters
+  std::string version, revision;
+  const bool has_revision = pattern_->NumberOfCapturingGroups() > 1;
+  if (!(has_revision ? re2::RE2::FullMatch(tag, *pattern_, &version, &revision)
+                     : re2::RE2::FullMatch(tag, *pattern_, &version)) ||
+      version.size() > kMaxVersion || !re2::RE2::FullMatch(version, valid))
+    return std::nullopt;
+  if (!has_revision) return TagVersion{version, version};
+  const auto number = revision.empty() ? std::optional<std::uint64_t>(0) : ParseNumber<std::uint64_t>(revision);
+  // With a revision, a pre-release would rank above its release.
+  if (!number || version.contains('-')) return std::nullopt;
+  // As an identifier of its own, the number is compared as a number: r.10 comes after r.9.
+  return TagVersion{fmt::format("{}-r.{}", version, *number), version};
 }
 
 bool IsInRange(std::string_view version, std::string_view range) {

@@ -41,6 +41,8 @@ Json Statement(const api::Release& release, const api::Airlock& airlock, std::st
   if (const auto& urgent = release.urgent)
     statement["predicate"]["urgent"] = {
         {"reason", urgent->reason}, {"soak", FormatDuration(urgent->soak)}, {"ignoreWindows", urgent->ignore_windows}};
+  if (const auto images = UnsignedImages(release, airlock); !images.empty())
+    statement["predicate"]["unsigned"] = images;
   return statement;
 }
 
@@ -93,11 +95,19 @@ EvaluatedApproval EvaluateOneApproval(const api::ReleaseApproval& approval, cons
 
 }  // namespace
 
+std::vector<std::string> UnsignedImages(const api::Release& release, const api::Airlock& airlock) {
+  std::vector<std::string> names;
+  for (const api::ReleaseImage& image : release.images)
+    if (airlock.IsUnsigned(image.repository)) names.push_back(image.name);
+  return names;
+}
+
 std::string ApprovalStatement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
                               WallTime expires, const std::optional<EvidenceTerms>& terms) {
   Json statement = Statement(release, airlock, cluster);
   if (terms) {
     statement["predicate"]["evidence"] = terms->digests;
+    if (terms->covers_gaps) statement["predicate"]["coversGaps"] = true;
     for (const AcceptedFinding& one : terms->accepted)
       statement["predicate"]["accepted"].push_back(
           {{"id", one.id}, {"reason", one.reason}, {"until", FormatTime(one.until)}});
@@ -110,6 +120,7 @@ std::optional<EvidenceTerms> ReadEvidenceTerms(const api::ReleaseApproval& appro
   const Json& predicate = ValueAt(statement, {"predicate"});
   if (FindMember(predicate, "evidence") == nullptr) return std::nullopt;
   EvidenceTerms terms;
+  terms.covers_gaps = ValueAt(predicate, {"coversGaps"}) == true;
   for (std::string& digest : MemberTexts(predicate, "evidence")) terms.digests.insert(std::move(digest));
   for (const Json& one : MemberList(predicate, "accepted"))
     if (const auto until = MemberTime(one, "until"); until && !MemberText(one, "reason").empty())
@@ -136,6 +147,7 @@ Approval RecallApprovals(const api::Release& release, const api::Airlock& airloc
   if (recorded.empty() || recorded.front().key.empty()) {
     Json statement = Statement(release, airlock, cluster);
     statement["predicate"].erase("rules");
+    statement["predicate"].erase("unsigned");  // which follows from the rules
     const auto found = CountSignatures(statement, airlock, approvals, WallTime{}, language).records;
     if (recorded.empty()) recorded = found;
     for (ApprovalRecord& record : recorded)

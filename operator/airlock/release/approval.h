@@ -34,7 +34,11 @@ struct AcceptedFinding {
 struct EvidenceTerms {
   std::set<std::string> digests;
   std::vector<AcceptedFinding> accepted;
+  bool covers_gaps = true;  // false if it was signed with a plugin that did not show the gaps of a scan
 };
+
+// Returns the names of the release's images that the airlock accepts without a signature. Approvers sign this list.
+std::vector<std::string> UnsignedImages(const api::Release& release, const api::Airlock& airlock);
 
 // The statement that approves this release, until `expires`. `cluster`: the uid of the namespace kube-system, which
 // identifies the cluster. The same input gives the same bytes, so that several can sign one envelope.

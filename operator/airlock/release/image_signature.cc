@@ -4,8 +4,10 @@
 #include <array>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <ranges>
 #include <utility>
 
+#include "operator/airlock/release/signature_check.h"
 #include "src/base/hex.h"
 #include "src/base/json.h"
 #include "src/base/json_members.h"
@@ -79,15 +81,16 @@ class SignatureCollector {
     const Json* size = FindMember(layer, "size");
     const bool small =
         size != nullptr && size->is_number_unsigned() && size->get<std::uint64_t>() <= kMaxSignatureBytes;
-    if ((type != kSimpleSigningType && type != kBundleType) || !small || !IsSha256Digest(digest)) return;
+    if (!IsSignatureType(type) || !small || !IsSha256Digest(digest)) return;
     if (++layers_read_ > kMaxLayers) {
       stopped_ = true;
       return RecordFailure(Error::Invalid("the image has more than 1000 signatures in the registry: delete some"));
     }
     auto bytes = registry_.GetBlob(repository_, digest, kMaxSignatureBytes, stop_);
     if (!bytes) return RecordFailure(bytes.error());
-    found_.layers.push_back(
-        {type, *std::move(bytes), MemberText(FindMember(layer, "annotations"), kSignatureAnnotation)});
+    found_.layers.push_back({type, *std::move(bytes),
+                             MemberText(FindMember(layer, "annotations"), kSignatureAnnotation),
+                             oci::ReadKeylessAnnotations(layer)});
   }
 
   // Keeps the first failure, or the one that ends the search.
@@ -109,7 +112,11 @@ class SignatureCollector {
 // The bytes that were signed and their signature, where they say that this image is signed.
 struct Signed {
   std::string message, signature;
+  std::optional<std::string> payload{};  // of a bundle's envelope
+  std::optional<Result<sigstore::Material>> material{};
 };
+
+bool IsNotationType(std::string_view type) { return type == "application/jose+json" || type == "application/cose"; }
 
 std::optional<Signed> ReadSimpleSigning(const SignatureLayer& layer, std::string_view digest) {
   const auto payload = ParseJson(layer.bytes, {.max_bytes = kMaxSignatureBytes, .unique_keys = true});
@@ -119,7 +126,7 @@ std::optional<Signed> ReadSimpleSigning(const SignatureLayer& layer, std::string
   if (MemberText(critical, "type") != kSimpleType ||
       MemberText(FindMember(critical, "image"), "docker-manifest-digest") != digest)
     return std::nullopt;
-  return Signed{layer.bytes, *signature};
+  return Signed{layer.bytes, *signature, std::nullopt, ReadKeylessMaterial(Json(), layer.keyless)};
 }
 
 bool SpeaksOf(const Json& statement, std::string_view digest) {
@@ -144,10 +151,16 @@ std::optional<Signed> ReadBundle(const SignatureLayer& layer, std::string_view d
   if (type != kStatementPayload || !payload || !signature) return std::nullopt;
   const auto statement = ParseJson(*payload, {.max_bytes = kMaxSignatureBytes, .unique_keys = true});
   if (!statement || !SpeaksOf(*statement, digest)) return std::nullopt;
-  return Signed{crypto::PreAuthEncoding(type, *payload), *signature};
+  return Signed{crypto::PreAuthEncoding(type, *payload), *signature, *payload, ReadKeylessMaterial(*bundle, {})};
 }
 
 }  // namespace
+
+bool IsBundleType(std::string_view media_type) { return media_type.starts_with("application/vnd.dev.sigstore.bundle"); }
+
+bool IsSignatureType(std::string_view media_type) {
+  return media_type == kSimpleSigningType || IsBundleType(media_type) || IsNotationType(media_type);
+}
 
 Result<GatheredSignatures> GatherSignatures(oci::Registry& registry, const std::string& repository,
                                             const std::string& digest, std::stop_token stop) {
@@ -158,18 +171,32 @@ Result<GatheredSignatures> GatherSignatures(oci::Registry& registry, const std::
 }
 
 std::vector<std::string> SignatoriesOf(std::span<const SignatureLayer> layers, std::string_view digest,
-                                       std::span<const api::Signatory> signatories) {
+                                       std::span<const api::Signatory> signatories, std::set<std::string>* unusable) {
   std::vector<bool> signed_by(signatories.size());
   for (const SignatureLayer& layer : layers) {
-    const auto read = layer.media_type == kBundleType ? ReadBundle(layer, digest) : ReadSimpleSigning(layer, digest);
+    if (IsNotationType(layer.media_type)) {
+      if (unusable != nullptr) unusable->insert("a Notation signature, which Rempart cannot verify");
+      continue;
+    }
+    auto read = IsBundleType(layer.media_type) ? ReadBundle(layer, digest) : ReadSimpleSigning(layer, digest);
     if (!read) continue;
+    SignatureCheck check({read->message, read->signature, read->payload}, std::move(read->material));
+    bool counts = false;
     for (std::size_t i = 0; i < signatories.size(); ++i)
-      signed_by[i] = signed_by[i] || signatories[i].key.Verify(read->message, read->signature);
+      if (check.IsBy(signatories[i].identity)) signed_by[i] = counts = true;
+    if (!counts && unusable != nullptr) unusable->insert(check.Describe());
   }
   std::vector<std::string> names;
   for (std::size_t i = 0; i < signatories.size(); ++i)
     if (signed_by[i]) names.push_back(signatories[i].name);
   return names;
+}
+
+std::string ListUnusable(const std::set<std::string>& unusable) {
+  constexpr std::size_t kInMessage = 3;
+  std::string text;
+  for (const std::string& one : unusable | std::views::take(kInMessage)) text += "; it has " + one;
+  return text;
 }
 
 }  // namespace rempart::airlock

@@ -1,4 +1,4 @@
-// Whether a supplier signed an image: cosign's two formats, with static keys, offline.
+// Whether a supplier signed an image: cosign's two formats, with keys or keyless, offline.
 //
 // A signature is either the older payload ("simple signing", in the tag sha256-<hex>.sig) or a sigstore bundle with the
 // predicate https://sigstore.dev/cosign/sign/v1 among the image's referrers. Attestations of other types, SBOMs say,
@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -16,12 +17,16 @@
 
 #include "operator/api/airlock.h"
 #include "src/base/result.h"
+#include "src/oci/image_graph.h"
 #include "src/oci/registry.h"
 
 namespace rempart::airlock {
 
 inline constexpr std::string_view kSimpleSigningType = "application/vnd.dev.cosign.simplesigning.v1+json";
 inline constexpr std::string_view kBundleType = "application/vnd.dev.sigstore.bundle.v0.3+json";
+bool IsBundleType(std::string_view media_type);  // of any version
+// Whether a layer of this type may be an image's signature. That includes Notation's, which are only named.
+bool IsSignatureType(std::string_view media_type);
 // A signature of either format has a few hundred bytes. A larger layer is an attestation: an SBOM has megabytes.
 inline constexpr std::size_t kMaxSignatureBytes = 256 * 1024;
 
@@ -30,6 +35,7 @@ struct SignatureLayer {
   std::string media_type;
   std::string bytes;
   std::string signature;  // of the older format: the annotation, in base64
+  oci::KeylessAnnotations keyless{};
 };
 
 struct GatheredSignatures {
@@ -44,8 +50,12 @@ Result<GatheredSignatures> GatherSignatures(oci::Registry& registry, const std::
                                             const std::string& digest, std::stop_token stop);
 
 // Returns the names of the signatories who signed this digest, each once, in their order. Ignores unreadable layers.
-// Pure.
+// Adds to `unusable` what kinds of other signatures the image has. Pure.
 std::vector<std::string> SignatoriesOf(std::span<const SignatureLayer> layers, std::string_view digest,
-                                       std::span<const api::Signatory> signatories);
+                                       std::span<const api::Signatory> signatories,
+                                       std::set<std::string>* unusable = nullptr);
+
+// "; it has a Notation signature, …", for the end of a message; "" for none.
+std::string ListUnusable(const std::set<std::string>& unusable);
 
 }  // namespace rempart::airlock

@@ -48,7 +48,8 @@ Json CurrentEvaluation(const api::Release& release, const api::Airlock& airlock)
 bool IsApprovable(const Json& evaluation) {
   const Json& checks = MemberList(evaluation, "checks");
   return !checks.empty() && std::ranges::all_of(checks, [](const Json& check) {
-    return MemberText(check, "result") == "Passed" || MemberText(check, "reason") == "Vulnerable";
+    const std::string reason = MemberText(check, "reason");
+    return MemberText(check, "result") == "Passed" || reason == "Vulnerable" || reason == "IncompleteScan";
   });
 }
 
@@ -72,7 +73,8 @@ QuarantineStatus ReadQuarantineStatus(const api::Release& release, const api::Ai
   bool signatures_pass = true;
   for (const Json& check : MemberList(evaluation, "checks")) {
     const std::string its = MemberText(check, "result");
-    if (status.evaluated.reason.empty() && its == result) status.evaluated.reason = ReasonAt(check);
+    if (status.evaluated.reason.empty() && its == result)
+      status.evaluated.reason = result == "Passed" ? result : ReasonAt(check);
     if (MemberText(check, "name") != "signature" || !signatures_pass) continue;
     signatures_pass = its == "Passed";
     const char* refusal = its == "Failed" ? "NotSigned" : "CannotTell";

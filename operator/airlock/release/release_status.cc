@@ -33,7 +33,7 @@ Json OwnStatus(const api::Release& release) {
 bool IsTrusted(const VerifyingKey& key, const api::Release& release, const api::Airlock& airlock) {
   const auto image = std::ranges::find(release.images, key.image, &api::ReleaseImage::name);
   return image != release.images.end() && std::ranges::any_of(airlock.signatories, [&](const api::Signatory& one) {
-           return one.key.id() == key.id && one.SignsFor(image->repository);
+           return one.identity.id() == key.id && one.SignsFor(image->repository);
          });
 }
 
@@ -52,6 +52,12 @@ Condition VerifiedByRecord(const ReleaseFacts& facts, const std::vector<Verifyin
     if (IsTrusted(key, *facts.release, *facts.airlock) == trusted) names.insert(key.name);
   const std::string list = fmt::format("{}", fmt::join(names, ", "));
   if (trusted) return {"Verified", "True", "Signed", Say(facts.language, "signed by {}", "signée par {}", list)};
+  if (std::ranges::all_of(keys, [&](const VerifyingKey& key) {
+        return key.is_unsigned() || IsTrusted(key, *facts.release, *facts.airlock);
+      }))
+    return {"Verified", "False", "KeyRemoved",
+            Say(facts.language, "not signed, which the airlock no longer accepts",
+                "non signée, ce que le sas n'accepte plus")};
   return {"Verified", "False", "KeyRemoved",
           Say(facts.language, "signed by {}, a key that the airlock no longer accepts",
               "signée par {}, une clé que le sas n'accepte plus", list)};
@@ -91,13 +97,28 @@ Condition Verified(const ReleaseFacts& facts, const std::vector<VerifyingKey>& k
   return {"Verified", "Unknown", "CannotTell", facts.verification.message};
 }
 
+// An image that the airlock accepts unsigned does not block the release, but must not be shown as verified.
+Condition MarkUnsigned(const ReleaseFacts& facts, Condition verified) {
+  if (verified.status != "True" || facts.airlock == nullptr) return verified;
+  std::vector<std::string> images = UnsignedImages(*facts.release, *facts.airlock);
+  // The supplier may have signed this release, and stopped signing later.
+  for (const VerifyingKey& key : ReadRecordedKeys(*facts.release))
+    if (IsFinal(facts.progress.state) && !key.is_unsigned() && IsTrusted(key, *facts.release, *facts.airlock))
+      std::erase(images, key.image);
+  if (images.empty()) return verified;
+  return {"Verified", "False", api::kUnsignedReason,
+          Say(facts.language, "the supplier does not sign these images, and the airlock accepts them by digest: {}",
+              "le fournisseur ne signe pas ces images, et le sas les accepte par leur condensat : {}",
+              fmt::format("{}", fmt::join(images, ", ")))};
+}
+
 // `quarantine`: null unless the release is held there.
 api::Health ReleaseHealth(State state, const Condition& outcome, const Condition& verified,
                           const QuarantineStatus* quarantine) {
   if (state == State::kRolledOut || state == State::kSuperseded) return {};
   if (IsFinal(state)) return api::Health::Stalled(outcome);
   if (state == State::kRollingBack) return api::Health::Reconciling(outcome);
-  if (verified.status == "False") return api::Health::Stalled(verified);
+  if (verified.status == "False" && verified.reason != api::kUnsignedReason) return api::Health::Stalled(verified);
   if (quarantine != nullptr) {
     const std::string& promotion = quarantine->promoted.reason;
     if (promotion == "EvidenceNotApproved") return api::Health::Stalled(quarantine->promoted);
@@ -135,8 +156,8 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector
   if (facts.release->meta.deleting && !facts.used_by.empty())
     message = Say(facts.language, "deletion waits until no workload uses the release: {} still does",
                   "supprimée dès qu'aucune charge ne l'utilise, comme {}", facts.used_by);
-  const Condition verified =
-      held && facts.release->released_into.empty() ? quarantine->signature : Verified(facts, keys, before);
+  const Condition verified = MarkUnsigned(
+      facts, held && facts.release->released_into.empty() ? quarantine->signature : Verified(facts, keys, before));
   const Condition outcome{"RolledOut", rolled_out ? "True" : "False", state, message};
   const api::Health health = ReleaseHealth(progress.state, outcome, verified, held ? &*quarantine : nullptr);
   std::vector<Condition> conditions{verified,

@@ -30,7 +30,8 @@ Result<oci::Manifest> ReadImageManifest(const api::ReleaseImage& image, oci::Reg
 
 // kNotFound only if the image is known to be unsigned. That is retried too: a signature may follow its image.
 Error ExplainNoSignature(const api::ReleaseImage& image, const GatheredSignatures& signatures,
-                         const std::vector<api::Signatory>& signatories, api::Language language) {
+                         const std::vector<api::Signatory>& signatories, const std::set<std::string>& unusable,
+                         api::Language language) {
   if (signatures.unreadable && signatures.unreadable->kind == ErrorKind::kNotFound)
     return Error::Transient(Say(language, "image {}: the registry lists a signature of {} that it does not have",
                                 "image {} : le registre annonce une signature de {} qu'il n'a pas", image.name,
@@ -42,7 +43,30 @@ Error ExplainNoSignature(const api::ReleaseImage& image, const GatheredSignature
   std::string wanted;
   for (const auto& one : signatories) wanted += (wanted.empty() ? "" : ", ") + one.name;
   return Error::NotFound(Say(language, "image {}: {} is not signed by any of: {}",
-                             "image {} : {} n'est signée par aucun de : {}", image.name, image.ref(), wanted));
+                             "image {} : {} n'est signée par aucun de : {}", image.name, image.ref(), wanted) +
+                         ListUnusable(unusable));
+}
+
+// Returns the names of those who signed the image; not empty.
+Result<std::vector<std::string>> FindSigners(const api::ReleaseImage& image,
+                                             const std::vector<api::Signatory>& signatories, oci::Registry& registry,
+                                             api::Language language, const std::stop_token& stop) {
+  if (signatories.front().identity.is_unsigned()) return std::vector{signatories.front().name};
+  // The image's own repository comes first: the receiver copies signatures there.
+  std::vector<std::string> repositories{image.repository};
+  for (const api::Signatory& one : signatories)
+    if (!one.signature_repository.empty() && std::ranges::count(repositories, one.signature_repository) == 0)
+      repositories.push_back(one.signature_repository);
+  GatheredSignatures all;
+  std::set<std::string> unusable;
+  for (const std::string& repository : repositories) {
+    const auto signatures = GatherSignatures(registry, repository, image.digest, stop);
+    if (!signatures) return Fail(signatures.error());
+    auto names = SignatoriesOf(signatures->layers, image.digest, signatories, &unusable);
+    if (!names.empty()) return names;
+    if (!all.unreadable) all.unreadable = signatures->unreadable;
+  }
+  return Fail(ExplainNoSignature(image, all, signatories, unusable, language));
 }
 
 // Fails if no platform can be pulled. A mirror may hold only the platforms that its cluster runs, so other missing ones
@@ -68,9 +92,7 @@ Result<Verification> VerifyRelease(const api::Release& release, const api::Airlo
   std::string signers, notes;
   std::vector<VerifyingKey> keys;
   for (const api::ReleaseImage& image : release.images) {
-    std::vector<api::Signatory> signatories;
-    for (const api::Signatory& one : airlock.signatories)
-      if (one.SignsFor(image.repository)) signatories.push_back(one);
+    const std::vector<api::Signatory> signatories = airlock.SignatoriesFor(image.repository);
     if (signatories.empty()) {
       return Verification{
           Verification::kRefused,
@@ -81,17 +103,15 @@ Result<Verification> VerifyRelease(const api::Release& release, const api::Airlo
     }
     const auto manifest = ReadImageManifest(image, registry, language, stop);
     if (!manifest) return Fail(manifest.error());
-    const auto signatures = GatherSignatures(registry, image.repository, image.digest, stop);
-    if (!signatures) return Fail(signatures.error());
-    const auto names = SignatoriesOf(signatures->layers, image.digest, signatories);
-    if (names.empty()) return Fail(ExplainNoSignature(image, *signatures, signatories, language));
+    const auto names = FindSigners(image, signatories, registry, language, stop);
+    if (!names) return Fail(names.error());
     const auto note = CheckImagePlatforms(image, *manifest, registry, language, stop);
     if (!note) return Fail(note.error());
     notes += *note;
-    for (const std::string& name : names) {
+    for (const std::string& name : *names) {
       if (std::ranges::find(keys, name, &VerifyingKey::name) == keys.end())
         signers += (signers.empty() ? "" : ", ") + name;
-      keys.push_back({image.name, name, std::ranges::find(signatories, name, &api::Signatory::name)->key.id()});
+      keys.push_back({image.name, name, std::ranges::find(signatories, name, &api::Signatory::name)->identity.id()});
     }
   }
   return Verification{Verification::kVerified,
@@ -102,7 +122,8 @@ Result<Verification> VerifyRelease(const api::Release& release, const api::Airlo
 std::string Verifications::Of(const api::Release& release, const api::Airlock& airlock) {
   std::string of = release.meta.uid.ToString() + " " + airlock.registry;
   for (const api::Signatory& one : airlock.signatories) {
-    of += " " + one.name + "=" + one.key.id();
+    of += " " + one.name + "=" + one.identity.id() + " " + one.signature_repository;
+    if (const api::KeylessIdentity* keyless = one.identity.keyless()) of += " " + keyless->root.id();
     for (const std::string& repository : one.repositories) of += "," + repository;
   }
   return of;

@@ -19,11 +19,12 @@
 
 namespace rempart::airlock {
 
-// A key of the airlock that verified an image of a release.
+// A signer of the airlock that verified an image of a release, or the entry that declares it unsigned.
 struct VerifyingKey {
   std::string image;  // its name in the release
   std::string name;   // in spec.signatures
-  std::string id;     // crypto::VendorKey::id()
+  std::string id;     // api::SignerIdentity::id()
+  bool is_unsigned() const { return id == api::SignerIdentity::kUnsignedId; }
   bool operator==(const VerifyingKey&) const = default;
 };
 

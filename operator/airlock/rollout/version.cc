@@ -56,6 +56,11 @@ std::weak_ordering ComparePrereleases(std::string_view a, std::string_view b) {
 
 }  // namespace
 
+std::string TagOfVersion(std::string version) {
+  std::ranges::replace(version, '+', '_');
+  return version;
+}
+
 std::weak_ordering CompareVersions(std::string_view a, std::string_view b) {
   const auto left = Read(a), right = Read(b);
   if (!left || !right) return left.has_value() <=> right.has_value();

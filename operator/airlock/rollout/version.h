@@ -3,6 +3,7 @@
 #pragma once
 
 #include <compare>
+#include <string>
 #include <string_view>
 
 namespace rempart::airlock {
@@ -10,5 +11,8 @@ namespace rempart::airlock {
 // Compares by precedence (section 11 of the specification): 2.0.0-rc.1 comes before 2.0.0, and build metadata after "+"
 // is ignored. An invalid version comes before every valid one.
 std::weak_ordering CompareVersions(std::string_view a, std::string_view b);
+
+// A tag cannot have a +, so registries and Helm write _ for it.
+std::string TagOfVersion(std::string version);
 
 }  // namespace rempart::airlock

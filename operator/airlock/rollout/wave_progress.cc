@@ -79,8 +79,13 @@ class WaveStep {
     return follower.runs == release_ && (in_.replaces.empty() || follower.same_images_as != in_.replaces);
   }
 
+  bool PodsKeepFailing(const Follower& follower) {
+    return follower.fails_at && !IsExcused(follower, wave_) && deadlines_.Passed(*follower.fails_at);
+  }
+
   bool Fails(const Follower& follower) {
     if (!ChangedByRelease(follower)) return false;
+    if (PodsKeepFailing(follower)) return true;
     if (follower.ready) return follower.failed;
     return IsSuspect(follower, wave_) &&
            (follower.failed || deadlines_.Passed(follower.since + rule_.fail_after - follower.unready_before));
@@ -96,7 +101,8 @@ class WaveStep {
       if (follower->shares_values) with_values.insert(follower->key.ns);
       if (known) continue;
       if (first == nullptr) first = follower;
-      Name(*follower, Standing::kFailed, follower->failed ? "RolloutFailed" : "NotReady");
+      const char* reason = follower->failed ? "RolloutFailed" : "NotReady";
+      Name(*follower, Standing::kFailed, PodsKeepFailing(*follower) ? "PodsFailed" : reason);
     }
     for (const Follower* follower : in_.followers)
       if (follower->shares_values && with_values.contains(follower->key.ns) && !HasFailed(*follower, wave_))
@@ -113,16 +119,20 @@ class WaveStep {
     const std::size_t failed = namespaces.size(), budget = Budget();
     if (!all && failed <= budget) return;
     wave_.state = WaveState::kBroken;
-    const std::string why = first->failed ? Say(in_.language, "its rollout failed", "son déploiement a échoué")
-                                          : Say(in_.language, "it has not been ready for {}", "pas prête depuis {}",
-                                                FormatDuration(rule_.fail_after));
     message_ = Say(in_.language, "wave {} failed: {}: {}", "la vague {} a échoué : {} : {}", rule_.name,
-                   first->key.ToString(), why);
+                   first->key.ToString(), WhyFailed(*first));
     if (budget == 0) return;
     message_ += all ? Say(in_.language, " (every workload of the wave that ran it failed)",
                           " (toutes les charges de la vague qui l'exécutaient ont échoué)")
                     : Say(in_.language, " ({} namespaces failed, maxFailures allows {})",
                           " ({} espaces de noms en échec, maxFailures en permet {})", failed, budget);
+  }
+
+  std::string WhyFailed(const Follower& follower) {
+    if (PodsKeepFailing(follower))
+      return Say(in_.language, "its pods keep failing ({})", "ses pods échouent sans cesse ({})", follower.pod_failure);
+    if (follower.failed) return Say(in_.language, "its rollout failed", "son déploiement a échoué");
+    return Say(in_.language, "it has not been ready for {}", "pas prête depuis {}", FormatDuration(rule_.fail_after));
   }
 
   void MergeFailures() {
@@ -201,7 +211,7 @@ class WaveStep {
     const bool assigned = follower.given == release_ || follower.runs == release_;
     // A suspect gets the time to fail first.
     const bool may_fail =
-        ChangedByRelease(follower) && IsSuspect(follower, wave_) &&
+        ChangedByRelease(follower) && (IsSuspect(follower, wave_) || follower.crashing) &&
         !deadlines_.Passed(std::max(follower.given_since, follower.progressed) + 2 * rule_.fail_after);
     if (assigned && !may_fail && IsOverdue(follower, rule_, deadlines_)) return leave_out(ReasonOf(follower, release_));
     if (assigned && IsSlowWithinBudget(follower)) return leave_out("Slow");
@@ -282,7 +292,8 @@ class WaveStep {
     for (const Follower* follower : in_.followers) {
       if (!ChangedByRelease(*follower) || HasFailed(*follower, wave_)) continue;
       const bool suspect = follower->crashing || (IsSuspect(*follower, wave_) && follower->since <= end);
-      if (!suspect || deadlines_.Passed(end + rule_.fail_after)) continue;
+      // Crashes must span failAfter, and the one that completes it can come up to failAfter later.
+      if (!suspect || deadlines_.Passed(end + (follower->crashing ? 2 : 1) * rule_.fail_after)) continue;
       Name(*follower, Standing::kBlocking, follower->crashing ? "Restarting" : "NotReady");
       any = true;
     }

@@ -4,8 +4,8 @@
 // Then it soaks, and never returns to updating. The soak counts while a pod runs the release and the metric checks
 // pass.
 //
-// A workload fails only by pods that have the release's images and stay unready, although it was ready before and
-// nobody changed it. The wave breaks when workloads fail in more namespaces than its budget allows.
+// A workload fails only by pods that have the release's images and stay unready or keep failing, although it was ready
+// before and nobody changed it. The wave breaks when workloads fail in more namespaces than its budget allows.
 #pragma once
 
 #include <string>

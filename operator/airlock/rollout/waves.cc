@@ -79,10 +79,8 @@ class Round {
         }))
       return urgent;
     // An overtaken release, too, continues only after the rollback.
-    const bool rolls_back =
-        FindNewest([](const PlannedRelease& one) { return one.now.state == State::kRollingBack; }) != nullptr;
-    if (started != nullptr) return rolls_back && started->now.state == State::kWaiting ? nullptr : started;
-    return rolls_back ? nullptr : FindNewest(may_start);
+    if (started != nullptr) return rolls_back_ && started->now.state == State::kWaiting ? nullptr : started;
+    return rolls_back_ ? nullptr : FindNewest(may_start);
   }
 
   void Advance(PlannedRelease& one) {
@@ -188,22 +186,50 @@ class Round {
       if (FindBaseline(releases_, nullptr, follower, rule) == nullptr) return false;
       return follower.given.empty() || follower.given == one.name() || !IsOverdue(follower, rule, deadlines_);
     };
+    // Such a pod keeps the rollback open. It holds up neither a newer release nor a retry, because a tenant can keep it
+    // for ever.
+    const bool may_wait =
+        was != State::kAborted && was != State::kRolledBack && one.now.attempt == one.release->attempt;
+    const auto keeps_pod = [&](const Follower& follower) {
+      return may_wait && follower.unproven_pods.contains(one.name()) &&
+             !(was == State::kRollingBack && JoinedLate(follower, one.now.since) && has_it(follower)) &&
+             FindBaseline(releases_, nullptr, follower, waves_[follower.wave]) != nullptr;
+    };
+    const auto reason_of = [&](const Follower& follower) -> std::string {
+      const std::string reason = follower.given == one.name() ? "Queued" : ReasonOf(follower, follower.given);
+      return reason == "NotReady" && keeps_pod(follower) ? "PodLeftBehind" : reason;
+    };
     RenameWorkloads(one, [&](const Follower& follower, bool was_named) -> std::optional<NamedWorkload> {
-      if (!has_it(follower) && (!was_named || follower.updated)) return std::nullopt;
-      return NamedWorkload{blocks(follower) ? Standing::kBlocking : Standing::kLeftOut,
-                           follower.given == one.name() ? "Queued" : ReasonOf(follower, follower.given), follower.runs};
+      if (!has_it(follower) && !keeps_pod(follower) && (!was_named || follower.updated)) return std::nullopt;
+      return NamedWorkload{blocks(follower) || keeps_pod(follower) ? Standing::kBlocking : Standing::kLeftOut,
+                           reason_of(follower), follower.runs};
     });
     const PlannedRelease* target = RollbackTarget(one);
-    const bool rolling_back = target != nullptr && std::ranges::any_of(followers_, blocks);
+    const bool is_writing = target != nullptr && std::ranges::any_of(followers_, blocks);
+    const auto keeper = target != nullptr ? std::ranges::find_if(followers_, keeps_pod) : followers_.end();
+    const bool rolling_back = is_writing || keeper != followers_.end();
+    rolls_back_ = rolls_back_ || is_writing;
     one.now.state = rolling_back ? State::kRollingBack : aborted ? State::kAborted : State::kRolledBack;
-    if (!one.release->aborted) return;
-    one.now.message = Say(language_, "aborted", "abandonnée");
-    if (rolling_back)
+    if (one.release->aborted)
+      one.now.message =
+          WhyAborted(rolling_back ? target : nullptr, target == nullptr && std::ranges::any_of(followers_, has_it));
+    const std::string waits = Say(language_, "; the rollback waits for pod ", " ; le retour arrière attend le pod ");
+    one.now.message = one.now.message.substr(0, one.now.message.find(waits));
+    if (!is_writing && keeper != followers_.end())
       one.now.message +=
-          Say(language_, "; workloads roll back to {}", " ; les charges reviennent à {}", target->name());
-    if (target == nullptr && std::ranges::any_of(followers_, has_it))
-      one.now.message += Say(language_, "; there is no earlier release to roll back to",
-                             " ; aucune version antérieure à laquelle revenir");
+          waits + Say(language_, "{}/{} of {} ({}): delete it if its controller does not replace it",
+                      "{}/{} de {} ({}) : supprimez-le si son contrôleur ne le remplace pas", keeper->key.ns,
+                      keeper->unproven_pods.at(one.name()), keeper->key.name, reason_of(*keeper));
+  }
+
+  std::string WhyAborted(const PlannedRelease* target, bool has_no_target) const {
+    std::string message = Say(language_, "aborted", "abandonnée");
+    if (target != nullptr)
+      message += Say(language_, "; workloads roll back to {}", " ; les charges reviennent à {}", target->name());
+    if (has_no_target)
+      message += Say(language_, "; there is no earlier release to roll back to",
+                     " ; aucune version antérieure à laquelle revenir");
+    return message;
   }
 
   // Marks the other releases as waiting or superseded, and says why.
@@ -264,6 +290,7 @@ class Round {
   PlannedRelease* proven_ = nullptr;   // the newest that rolled out
   PlannedRelease* current_ = nullptr;  // that is rolling out
   std::size_t open_waves_ = 0;         // in how many further workloads may get it
+  bool rolls_back_ = false;            // templates are being rolled back, so no release starts
   ChannelPlan plan_;
 };
 

@@ -63,16 +63,20 @@ struct Follower {
   WallTime given_since{};
   Duration unready_before{0};  // earlier unready times of the same pod: one that crashes is ready for moments
   Obstacle obstacle = Obstacle::kNone;
-  bool idle = false;             // no ready pod has the images of `runs`
-  bool arrived = false;          // it has been ready with `given`
-  bool was_ready = true;         // when it got `given`
-  bool crashing = false;         // a container restarted within failAfter
-  WallTime progressed{};         // when one more pod last became ready with `given`
-  WallTime joined{};             // when it entered the wave
-  bool shares_values = false;    // with others of its namespace, by the ConfigMap: they move together
-  bool owner_writes = false;     // its images, instead of the operator
-  bool proven_images = false;    // all that it uses of `runs` are also in a release that has rolled out
-  std::string same_images_as{};  // the newest such release, if one has them all
+  bool idle = false;                   // no ready pod has the images of `runs`
+  bool arrived = false;                // it has been ready with `given`
+  bool was_ready = true;               // when it got `given`
+  bool crashing = false;               // a container restarted or a pod failed within failAfter
+  WallTime progressed{};               // when one more pod last became ready with `given`
+  WallTime joined{};                   // when it entered the wave
+  bool shares_values = false;          // with others of its namespace, by the ConfigMap: they move together
+  bool owner_writes = false;           // its images, instead of the operator
+  bool proven_images = false;          // all that it uses of `runs` are also in a release that has rolled out
+  std::string same_images_as{};        // the newest such release, if one has them all
+  std::optional<WallTime> fails_at{};  // set while whole pods keep failing: from when that counts, even if it is ready
+  std::string pod_failure{};           // with it: why, see api::ReadPodFailure
+  // One pod's name for each release whose images its pods have, unless those images have rolled out.
+  std::map<std::string, std::string> unproven_pods{};
 
   bool ReadyWith(const std::string& release) const { return runs == release && ready && updated; }
 };

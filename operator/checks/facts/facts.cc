@@ -82,6 +82,8 @@ ReleaseFacts ReadHistoryEntry(kube::View entry, const std::string& airlock) {
                     .channel = ShownText(entry["channel"]),
                     .version = ShownText(entry["version"]),
                     .urgent = ShownText(entry["urgent"], kTextBytes)};
+  entry["keys"].ForEachElement(
+      [&](kube::View key) { read.is_unsigned = read.is_unsigned || key.Str().ends_with("=unsigned"); });
   AddApprovals(entry, read.events);
   Finish(entry, read);
   return read;
@@ -177,6 +179,12 @@ ReleaseFacts ReadReleaseFacts(kube::View release) {
                     .version = ShownText(spec["version"]),
                     .urgent = ShownText(spec["urgent"]["reason"], kTextBytes)};
   read.events.push_back({EventKind::kCreated, TimeIn(meta["creationTimestamp"]), "", ""});
+  const kube::View verified = FindCondition(status, "Verified");
+  read.is_unsigned = verified["reason"].Str() == "Unsigned";
+  // It also ran unsigned if the airlock no longer accepts that.
+  status["keys"].ForEachElement([&](kube::View key) {
+    read.is_unsigned = read.is_unsigned || (key["id"].Str() == "unsigned" && verified["status"].Str() != "True");
+  });
   AddIfTrue(status, "Verified", EventKind::kVerified, read.events);
   AddIfTrue(status, "Evaluated", EventKind::kEvaluated, read.events);
   AddApprovals(status, read.events);
@@ -223,6 +231,11 @@ AirlockFacts ReadAirlockFacts(kube::View airlock) {
                     .waves_by_labels = FindCondition(status, "WavesEnforced")["reason"].Str() == "NoNamespaceSelector",
                     .needs_receiver = spec["source"]["channels"].Size() > 0,
                     .needs_evaluator = spec["quarantine"].exists()};
+  spec["signatures"].ForEachElement([&](kube::View signer) {
+    if (signer["unsigned"].Bool())
+      signer["repositories"].ForEachElement(
+          [&](kube::View one) { read.unsigned_repositories.push_back(ShownText(one)); });
+  });
   status["history"].ForEachElement([&](kube::View one) { read.history.push_back(ReadHistoryEntry(one, read.name)); });
   return read;
 }

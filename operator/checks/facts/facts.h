@@ -66,6 +66,7 @@ struct ReleaseFacts {
   std::int64_t attempt = 1;
   std::vector<std::string> waves;    // "canary: Done"
   std::vector<ReleaseEvent> events;  // oldest first
+  bool is_unsigned = false;          // the airlock accepts one of its images without a signature
 };
 // The evaluation of a release that is rolling out or has rolled out.
 struct EvaluationFacts {
@@ -83,6 +84,7 @@ struct AirlockFacts {
   bool waves_by_labels = false;  // tenants choose their wave, so admission cannot enforce it
   bool needs_receiver = false, needs_evaluator = false;
   std::vector<ReleaseFacts> history;
+  std::vector<std::string> unsigned_repositories{};
 };
 
 struct SupportAccessFacts {

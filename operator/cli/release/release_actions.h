@@ -14,6 +14,9 @@ CommandResult ShowHistory(const ReleaseArguments& arguments, const ReleaseDeps& 
 // The text at this JSON pointer, safe to print on one line; "" where there is none.
 std::string TextAtPointer(const Json& object, const char* pointer);
 
+// release_create.cc
+CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps);
+
 // release_sign.cc
 CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps);
 CommandResult RestoreReleases(const ReleaseArguments& arguments, const ReleaseDeps& deps);

@@ -98,13 +98,28 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
 }  // namespace
 
 CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
-  auto* release = app.add_subcommand("release", "Staged updates: list, approve, pause, roll back and restore releases");
+  auto* release =
+      app.add_subcommand("release", "Staged updates: create, list, approve, pause, roll back and restore releases");
   release->require_subcommand(1);
   const auto add = [&](const char* action, const char* description) {
     auto* command = release->add_subcommand(action, description);
     command->callback([&arguments, action] { arguments.action = action; });
     return command;
   };
+  auto* create = add("create", "Create a Release from image tags, or print it for Git");
+  create->footer(
+      "  kubectl rempart release create web 2.4.1 acme/web acme/worker\n"
+      "  kubectl rempart release create db 16.4.0 server=library/postgres:16.4-alpine --dry-run > db-16.4.0.yaml");
+  create->add_option("CHANNEL", arguments.channel, "The channel")->required();
+  create->add_option("VERSION", arguments.version, "A semantic version, like 2.4.1")->required();
+  create
+      ->add_option("IMAGE", arguments.images,
+                   "[NAME=][REGISTRY/]REPOSITORY[:TAG][@DIGEST]; the tag defaults to VERSION")
+      ->required();
+  create->add_option("--airlock", arguments.airlock, "The Airlock, if several accept these images");
+  create->add_flag("--dry-run", arguments.dry_run, "Write nothing to the cluster; print the Release");
+  create->add_flag("--offline", arguments.offline,
+                   "Print the Release without reading the cluster; needs --airlock, and each image's registry");
   auto* list = add("list", "List releases by channel, newest first");
   auto* history = add("history", "Show how releases ended and who approved them, including deleted releases");
   history->add_option("CHANNEL", arguments.channel, "Only this channel");
@@ -122,9 +137,10 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
       "  kubectl rempart release approve web-2.4.1 --key security-office.pem --from release.yaml --dry-run > "
       "approval.json");
   approve->add_flag("--urgent", arguments.urgent, "Also approve the release's spec.urgent");
+  approve->add_flag("--unsigned", arguments.is_unsigned, "Also approve that the supplier does not sign its images");
   approve
       ->add_option("--accept", arguments.accept,
-                   "A finding above maxSeverity to accept, like CVE-2026-1234; can be repeated")
+                   "A finding or a gap to accept, like CVE-2026-1234 or GAP-END-OF-LIFE; can be repeated")
       ->allow_extra_args(false)
       ->delimiter(',');
   approve->add_option("--reason", arguments.reason, "Why the findings are accepted");
@@ -169,6 +185,7 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
 }
 
 CommandResult RunRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+  if (arguments.action == "create") return CreateRelease(arguments, deps);
   if (arguments.action == "list") return ListReleases(arguments, deps);
   if (arguments.action == "describe") return DescribeRelease(arguments, deps);
   if (arguments.action == "approve") return ApproveRelease(arguments, deps);

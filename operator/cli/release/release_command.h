@@ -34,12 +34,16 @@ struct ReleaseArguments {
   std::string key, passphrase_file;
   std::string valid = "720h";
   std::string from;  // a file to read instead of the cluster
-  bool dry_run = false, urgent = false;
+  bool dry_run = false, urgent = false, is_unsigned = false;
   std::vector<std::string> accept;  // ids of findings
   std::string reason, accept_for;
   bool all = false;     // of approve and describe: every finding and change
   std::string history;  // a file
   std::vector<std::string> proven, keep_out;
+  // Of create:
+  std::string version;
+  std::vector<std::string> images;
+  bool offline = false;
 };
 CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments);
 
@@ -65,7 +69,7 @@ struct ReleaseDeps {
   std::function<Result<Json>(const std::string& name)> get;
   std::function<Result<ReleaseSubject>(const std::string& name)> subject;
   std::function<Status(const std::string& name, const Json& merge_patch)> patch;
-  std::function<Status(const Json& manifest)> create;  // a ReleaseApproval
+  std::function<Status(const Json& manifest)> create;  // a ReleaseApproval or a Release
   std::function<Result<crypto::Secret>()> passphrase;
   std::function<Result<std::unique_ptr<oci::Registry>>(const api::RegistryAddress& address)> open_registry;
   WallTime now{};

@@ -44,7 +44,7 @@ Result<ImageDetails> ReadDetailsAt(const api::RegistryAddress& address, const ap
                                    const ReleaseDeps& deps) {
   const auto registry = deps.open_registry(address);
   if (!registry) return Fail(registry.error());
-  evidence::EvidenceReader reader(airlock, image);
+  evidence::EvidenceReader reader(airlock, image, release.version);
   if (auto read = reader.Read(**registry, {}); !read) return Fail(std::move(read).error());
   api::EvidencePolicy policy = airlock->reception.value_or(api::Reception()).evidence;
   if (policy.vulnerabilities) policy.vulnerabilities->max_age = std::chrono::years(100);  // the checks test the age
@@ -64,9 +64,11 @@ Result<ImageDetails> ReadDetailsAt(const api::RegistryAddress& address, const ap
   }
   evidence::Evaluation evaluation = evidence::Evaluate(reader.evidence(), policy, terms, load);
   const evidence::Check& last = evaluation.checks.back();
-  if (last.name == "vulnerabilities" &&
-      (last.verdict == evidence::Verdict::kPassed || last.reason == evidence::kVulnerable))
+  if (last.name == "vulnerabilities" && (last.verdict == evidence::Verdict::kPassed || evidence::IsAcceptable(last))) {
+    // The check's message names the gaps.
+    std::erase_if(evaluation.findings, [](const RatedFinding& one) { return one.finding.is_gap; });
     details.findings = std::move(evaluation.findings);
+  }
   return details;
 }
 
@@ -85,6 +87,8 @@ std::string FindingLine(const RatedFinding& one) {
   if (!finding.fixed_in.empty()) line += ", fixed in " + finding.fixed_in;
   if (one.state == RatedFinding::State::kBlocking) line += "  (above maxSeverity)";
   if (one.state == RatedFinding::State::kDismissed) line += "  (VEX: " + one.vex + ")";
+  if (one.state != RatedFinding::State::kDismissed && !one.vex.empty())
+    line += "  (VEX does not dismiss it: " + one.vex + ")";
   return line;
 }
 
@@ -225,9 +229,10 @@ Result<std::optional<airlock::EvidenceTerms>> PlanEvidenceTerms(const ReleaseSub
   for (const std::string& id : blocking)
     if (std::ranges::count(arguments.accept, id) == 0) open.push_back(Printable(id, 128));
   if (open.empty()) return terms;
-  return refuse(fmt::format(
-      "{} has findings above maxSeverity: {}. See `release describe`. To accept one, add --accept ID --reason TEXT",
-      name, fmt::join(open, ", ")));
+  return refuse(
+      fmt::format("{} has findings above maxSeverity, or gaps in a scan: {}. See `release describe`. To accept one, "
+                  "add --accept ID --reason TEXT",
+                  name, fmt::join(open, ", ")));
 }
 
 }  // namespace rempart::cli

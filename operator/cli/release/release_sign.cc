@@ -93,7 +93,7 @@ std::string WarnIfUnverified(const api::Release& release) {
   const Json status = api::StatusBefore(release.status_json);
   for (const Json& condition : api::ConditionsOf(status)) {
     if (MemberText(condition, "type") != "Verified" || MemberText(status, "uid") != release.meta.uid) continue;
-    if (MemberText(condition, "status") == "True") return {};
+    if (MemberText(condition, "status") == "True" || MemberText(condition, "reason") == api::kUnsignedReason) return {};
     why = TextAtPointer(condition, "/message");
   }
   return fmt::format("warning: {} is not verified: {}. The approval counts as soon as it is.\n", release.meta.key.name,
@@ -203,6 +203,15 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
     shown += "Urgent:   " + urgency + "\n";
   } else if (arguments.urgent) {
     return Failed(Error::Invalid(fmt::format("--urgent: {} is not urgent: set its spec.urgent.reason first", name)));
+  }
+  if (const auto images = airlock::UnsignedImages(release, airlock); !images.empty()) {
+    const std::string list = fmt::format("{}", fmt::join(images, ", "));
+    if (!arguments.is_unsigned)
+      return Failed(Error::Invalid(fmt::format(
+          "{} has images that the supplier does not sign: {}. Compare their digests with those that the supplier "
+          "publishes, and add --unsigned",
+          name, list)));
+    shown += "Unsigned: " + list + "\n";
   }
   const auto terms = PlanEvidenceTerms(*subject, arguments, deps.now);
   if (!terms) return Failed(terms.error());

@@ -98,9 +98,10 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
                         TextAtPointer(condition, "/message"));
     if (type == "Verified")
       for (const Json& key : List(release, "/status/keys"))
-        text += fmt::format("           image {} by key {} ({}){}\n", TextAtPointer(key, "/image"),
-                            TextAtPointer(key, "/name"), TextAtPointer(key, "/id"),
-                            ValueAt(key, {"trusted"}) == true ? "" : ", no longer accepted");
+        if (TextAtPointer(key, "/id") != api::SignerIdentity::kUnsignedId)
+          text += fmt::format("           image {} by key {} ({}){}\n", TextAtPointer(key, "/image"),
+                              TextAtPointer(key, "/name"), TextAtPointer(key, "/id"),
+                              ValueAt(key, {"trusted"}) == true ? "" : ", no longer accepted");
     if (type == "Approved")
       for (const Json& approval : List(release, "/status/approvals"))
         text += fmt::format("           {}  {}\n", TextAtPointer(approval, "/at"), TextAtPointer(approval, "/name"));

@@ -108,6 +108,9 @@ void WriteTimeline(const checks::ReleaseFacts& release, ReportPage& page) {
                           release.airlock, release.attempt),
                  {{"class", "note"}});
   }
+  if (release.is_unsigned)
+    page.Text(page.Say("Unsigned: the supplier does not sign it. Its images are pinned by digest.",
+                       "Non signée : le fournisseur ne la signe pas. Ses images sont fixées par leur condensat."));
   if (!release.urgent.empty()) page.Text(page.Say("Urgent: {}", "Urgente : {}", release.urgent));
   {
     const auto list = page.Open("ol", {{"class", "timeline"}});

@@ -16,4 +16,9 @@ int RunAirlockDaemon(const AirlockOptions& options, Clock& clock, Random& random
 int ExportReleases(const AirlockOptions& options, Clock& clock, const std::stop_token& stop);
 int ImportReleases(const AirlockOptions& options, Clock& clock, Random& random, const std::stop_token& stop);
 
+// airlock_scan.cc
+int ScanReleases(const AirlockOptions& options, Clock& clock, Random& random, const std::stop_token& stop);
+// copy_self.cc. The copy runs in any image as: FOLDER/ld.so --library-path FOLDER FOLDER/rempart-airlock
+int CopySelf(const std::string& folder);
+
 }  // namespace rempart

@@ -6,15 +6,12 @@
 #include <utility>
 
 #include "operator/airlock/reception/receiver.h"
-#include "operator/airlock/reception/version_range.h"
 #include "operator/airlock/rollout/version.h"
 #include "operator/main/airlock/airlock_app.h"
-#include "operator/main/registry/registry_stores.h"
+#include "operator/main/airlock/one_shot.h"
 #include "src/base/json_members.h"
-#include "src/base/printable.h"
 #include "src/base/read_file.h"
 #include "src/daemon/cluster_client.h"
-#include "src/kube/list.h"
 #include "src/manifest/for_each_object.h"
 #include "src/oci/layout/layout_archive.h"
 
@@ -22,15 +19,6 @@ namespace rempart {
 namespace {
 
 constexpr std::size_t kMaxAirlockFile = 16 * 1024 * 1024;
-
-int Complain(const Error& error) {
-  fmt::print(stderr, "error: {}\n", Printable(error.message, 2000));
-  return 1;
-}
-
-StoreSettings SettingsOf(const AirlockOptions& options) {
-  return {"rempart-airlock", options.login_file, options.registry_timeout};
-}
 
 Result<api::Airlock> DecodeWithSource(std::string_view json) {
   const auto view = kube::ParseOnThread(json);
@@ -61,34 +49,36 @@ Result<api::Airlock> ReadAirlockFile(const std::string& path) {
 }
 
 // `wanted`: CHANNEL or CHANNEL=VERSION.
-Status AddRelease(const std::string& wanted, const api::Reception& reception, oci::Source& source,
-                  std::vector<oci::ArchivedImage>& archived, const std::stop_token& stop) {
+Status AddRelease(const std::string& wanted, const api::Airlock& airlock, const api::Reception& reception,
+                  oci::Source& source, std::vector<oci::ArchivedImage>& archived, const std::stop_token& stop) {
   const auto equals = wanted.find('=');
   const auto channel = std::ranges::find(reception.channels, wanted.substr(0, equals), &api::SourceChannel::name);
   if (channel == reception.channels.end())
     return Fail(Error::Invalid("--release " + wanted + ": spec.source has no such channel"));
-  const auto versions = reception::ListVersions(source, *channel, stop);
-  if (!versions) return Fail(versions.error());
-  const auto version = std::ranges::find_if(*versions, [&](const std::string& one) {
-    return equals == std::string::npos || airlock::CompareVersions(one, wanted.substr(equals + 1)) == 0;
+  const auto offer = reception::ListVersions(source, *channel, stop);
+  if (!offer) return Fail(offer.error());
+  if (offer->versions.empty()) return Fail(Error::NotFound(wanted + ": version not found: " + offer->why_none));
+  const auto version = std::ranges::find_if(offer->versions, [&](const reception::OfferedVersion& one) {
+    return equals == std::string::npos || airlock::CompareVersions(one.version, wanted.substr(equals + 1)) == 0;
   });
-  if (version == versions->end())
+  if (version == offer->versions.end())
     return Fail(Error::NotFound(
         wanted + ": version not found: it must be in the channel's range, and a tag of each of the channel's images"));
   const auto images = reception::ResolveVersion(source, *channel, *version, stop);
   if (!images) return Fail(images.error());
-  const std::string tag = reception::TagOfVersion(*version);
   for (const api::ReleaseImage& image : *images) {
-    auto graph = oci::ReadImageGraph(source, image.repository, image.digest, stop);
+    auto graph = oci::ReadImageGraph(source, image.repository, image.digest, stop,
+                                     airlock.SignatureRepositoriesOf(image.repository));
     if (!graph) return Fail(std::move(graph).error());
-    archived.push_back({*std::move(graph), tag, fmt::format("{}-{}-{}", channel->name, image.name, tag)});
+    archived.push_back({*std::move(graph), image.tag, fmt::format("{}-{}-{}", channel->name, image.name, image.tag)});
     fmt::print("{}  {}\n", archived.back().name, image.ref());
   }
   return {};
 }
 
 // Returns what was done.
-Result<std::string> ImportVersion(const reception::Receiver& receiver, const std::string& version) {
+Result<std::string> ImportVersion(const reception::Receiver& receiver, const reception::OfferedVersion& offered) {
+  const std::string& version = offered.version;
   reception::ChannelOutcome outcome;
   for (const api::ReleasePtr& release : receiver.state.releases) {
     if (airlock::CompareVersions(release->version, version) != 0) continue;
@@ -96,19 +86,8 @@ Result<std::string> ImportVersion(const reception::Receiver& receiver, const std
     return fmt::format("the Release {} exists; its evidence is up to date", release->meta.key.name);
   }
   if (const std::string why = reception::WhyNotNew(version, receiver.state); !why.empty()) return "skipped: " + why;
-  if (auto received = receiver.ReceiveNew(version, outcome); !received) return Fail(std::move(received).error());
+  if (auto received = receiver.ReceiveNew(offered, outcome); !received) return Fail(std::move(received).error());
   return fmt::format("release.rempart.dev/{} created", outcome.created.front());
-}
-
-Result<std::vector<api::ReleasePtr>> ListReleases(kube::Api& api, const std::stop_token& stop) {
-  std::vector<api::ReleasePtr> releases;
-  const auto add = [&](kube::View item) {
-    if (auto release = api::DecodeRelease(item))
-      releases.push_back(std::make_shared<api::Release>(*std::move(release)));
-  };
-  if (auto listed = kube::ForEachListed(api, api::kReleases, {}, add, stop); !listed)
-    return Fail(std::move(listed).error());
-  return releases;
 }
 
 }  // namespace
@@ -126,7 +105,8 @@ int ExportReleases(const AirlockOptions& options, Clock& clock, const std::stop_
     for (const api::SourceChannel& channel : reception.channels) wanted.push_back(channel.name);
   std::vector<oci::ArchivedImage> images;
   for (const std::string& one : wanted)
-    if (auto added = AddRelease(one, reception, **source, images, stop); !added) return Complain(added.error());
+    if (auto added = AddRelease(one, *airlock, reception, **source, images, stop); !added)
+      return Complain(added.error());
   const auto bytes = oci::WriteLayoutArchive(options.archive, **source, images, stop);
   if (!bytes) return Complain(bytes.error());
   fmt::print("wrote {}: {:.1f} MB\n", options.archive, static_cast<double>(*bytes) / 1e6);
@@ -145,21 +125,21 @@ int ImportReleases(const AirlockOptions& options, Clock& clock, Random& random, 
   const api::Reception reception = airlock->reception.value_or(api::Reception());
   const auto quarantine = OpenStore(reception.quarantine, SettingsOf(options), clock);
   if (!quarantine) return Complain(quarantine.error());
-  const auto releases = ListReleases(*cluster->api, stop);
+  const auto releases = ListDecoded(*cluster->api, api::kReleases, api::DecodeRelease, stop);
   if (!releases) return Complain(releases.error());
   int code = 0;
   bool found = false;
   for (const api::SourceChannel& channel : reception.channels) {
-    const auto versions = reception::ListVersions(**source, channel, stop);
-    if (!versions) return Complain(versions.error());
+    const auto offer = reception::ListVersions(**source, channel, stop);
+    if (!offer) return Complain(offer.error());
     const auto state = reception::StateOfChannel(*airlock, channel.name, *releases);
-    for (const std::string& version : *versions) {
+    for (const reception::OfferedVersion& version : offer->versions) {
       found = true;
       auto done = ImportVersion({*airlock, channel, state, **source, **quarantine, *cluster->api, stop}, version);
       if (done)
-        fmt::print("{} {}: {}\n", channel.name, version, *done);
+        fmt::print("{} {}: {}\n", channel.name, version.version, *done);
       else
-        code = Complain(std::move(done).error().While(channel.name + " " + version));
+        code = Complain(std::move(done).error().While(channel.name + " " + version.version));
     }
   }
   return found ? code

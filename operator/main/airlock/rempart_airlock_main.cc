@@ -14,6 +14,8 @@ int main(int argc, char** argv) {
   RunProcess(options.log_level, options.log_format, [&](Clock& clock, Random& random, const std::stop_token& stop) {
     if (options.command == Command::kExport) return ExportReleases(options, clock, stop);
     if (options.command == Command::kImport) return ImportReleases(options, clock, random, stop);
+    if (options.command == Command::kScan) return ScanReleases(options, clock, random, stop);
+    if (options.command == Command::kCopySelf) return CopySelf(options.folder);
     return RunAirlockDaemon(options, clock, random, stop);
   });
 }

@@ -280,8 +280,9 @@ Status PatchRelease(kube::Api& api, const std::string& name, const Json& merge_p
   return reply ? Status() : Fail(Error(reply.error()));
 }
 
-Status CreateApproval(kube::Api& api, const Json& manifest) {
-  const auto reply = api.Create(api::kReleaseApprovals, "", manifest.dump(), {});
+Status CreateReleaseObject(kube::Api& api, const Json& manifest) {
+  const bool is_release = MemberText(manifest, "kind") == api::kReleases.kind;
+  const auto reply = api.Create(is_release ? api::kReleases : api::kReleaseApprovals, "", manifest.dump(), {});
   return reply ? Status() : Fail(Error(reply.error()));
 }
 

@@ -79,6 +79,6 @@ Result<cli::ReleaseObjects> ListReleaseObjects(kube::Api& api);
 Result<Json> GetRelease(kube::Api& api, const std::string& name);
 Result<cli::ReleaseSubject> ReleaseSubjectOf(kube::Api& api, const std::string& name);
 Status PatchRelease(kube::Api& api, const std::string& name, const Json& merge_patch);
-Status CreateApproval(kube::Api& api, const Json& manifest);
+Status CreateReleaseObject(kube::Api& api, const Json& manifest);
 
 }  // namespace rempart

@@ -93,7 +93,7 @@ int RunImagesCommand(const ImagesArguments& arguments, const GlobalFlags& flags)
 
 int RunReleaseCommand(const ReleaseArguments& arguments, const GlobalFlags& flags) {
   Cluster cluster;
-  if (arguments.from.empty()) {
+  if (arguments.from.empty() && !arguments.offline) {
     if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
       return Complain(connected.error());
   }
@@ -119,7 +119,7 @@ int RunReleaseCommand(const ReleaseArguments& arguments, const GlobalFlags& flag
   deps.get = [&](const std::string& name) { return GetRelease(cluster.api(), name); };
   deps.subject = [&](const std::string& name) { return ReleaseSubjectOf(cluster.api(), name); };
   deps.patch = [&](const std::string& name, const Json& patch) { return PatchRelease(cluster.api(), name, patch); };
-  deps.create = [&](const Json& manifest) { return CreateApproval(cluster.api(), manifest); };
+  deps.create = [&](const Json& manifest) { return CreateReleaseObject(cluster.api(), manifest); };
   return Print(RunRelease(arguments, deps));
 }
 

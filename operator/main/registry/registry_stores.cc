@@ -28,7 +28,8 @@ Result<std::unique_ptr<oci::Store>> OpenStore(const api::RegistryAddress& addres
                          .timeout = std::chrono::ceil<std::chrono::milliseconds>(settings.timeout),
                          .prefix = address.prefix,
                          .retries = settings.retries,
-                         .max_referrers = kMaxStoredReferrers},
+                         .max_referrers = kMaxStoredReferrers,
+                         .cache_tags = true},
                         clock, oci::MakeCurlTransport(*ca));
 }
 

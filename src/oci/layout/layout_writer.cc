@@ -51,7 +51,7 @@ class LayoutWriter {
     for (const GraphNode& node : image.graph.nodes) {
       for (const Blob& blob : node.parsed.blobs) {
         if (!added_.insert(blob.digest).second) continue;
-        auto bytes = source_.OpenBlob(image.graph.repository, blob, stop_);
+        auto bytes = source_.OpenBlob(image.graph.RepositoryOf(node), blob, stop_);
         if (!bytes) return Fail(std::move(bytes).error());
         if (auto added = AddFile(BlobPath(blob.digest), blob.size, **bytes); !added) return added;
       }
@@ -60,7 +60,7 @@ class LayoutWriter {
       const bool is_root = node.role == GraphNode::Role::kImage && node.manifest.digest == image.graph.digest;
       if (!is_root && node.tag.empty() && node.parsed.subject.empty()) continue;  // an index lists it
       Json entry = DescribeManifest(node.manifest);
-      entry["annotations"] = {{kRepositoryAnnotation, image.graph.repository}};
+      entry["annotations"] = {{kRepositoryAnnotation, image.graph.RepositoryOf(node)}};
       if (is_root || !node.tag.empty()) {
         entry["annotations"][kTagAnnotation] = is_root ? image.tag : node.tag;
         entry["annotations"]["org.opencontainers.image.ref.name"] = is_root ? image.name : node.tag;

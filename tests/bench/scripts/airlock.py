@@ -2,6 +2,8 @@
 skopeo followed by cosign verify. All work on four images at a time. Started by airlock.sh."""
 import argparse
 import contextlib
+import hashlib
+import http.client
 import json
 import os
 import random
@@ -10,6 +12,7 @@ import shutil
 import statistics
 import subprocess
 import time
+import urllib.parse
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -18,6 +21,7 @@ from pathlib import Path
 from oci_push import Repository
 
 AT_A_TIME = 4
+REGISTRIES: dict[str, int] = {}  # process IDs by name
 Images = dict[str, str]  # digests by repository
 
 
@@ -30,6 +34,11 @@ class Usage:
 def peak_of(process: subprocess.Popen[bytes]) -> float:
     found = re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{process.pid}/status").read_text())
     return int(found[1]) / 1024 if found else 0
+
+
+def cpu_of_registries() -> float:
+    fields = (Path(f"/proc/{pid}/stat").read_text().split() for pid in REGISTRIES.values())
+    return sum(int(one[13]) + int(one[14]) for one in fields) / os.sysconf("SC_CLK_TCK")
 
 
 def finish(process: subprocess.Popen[bytes]) -> Usage:
@@ -51,6 +60,7 @@ def registry(name: str) -> Iterator[str]:
                                   "storage": {"filesystem": {"rootdirectory": str(Path(name).resolve())}},
                                   "http": {"addr": "127.0.0.1:0", "secret": "bench"}}))
     with subprocess.Popen(["registry", "serve", config], stderr=log.open("w")) as process:
+        REGISTRIES[name] = process.pid
         try:
             while not (found := re.search(r"listening on ([0-9.:]+)", log.read_text())):
                 if process.poll() is not None:
@@ -85,6 +95,33 @@ def with_peer(tool: str) -> Callable[[Images, str, str], Usage]:
             usages = [usage for both in pool.map(lambda name: one(name, images[name], source, target), images) for usage in both]
         return Usage(sum(usage.cpu for usage in usages), max(usage.memory for usage in usages))
     return copy_all
+
+
+def with_bare_copy(images: Images, source: str, target: str) -> Usage:
+    """The floor: hashes each layer and passes it on through one buffer. It copies no manifest, and verifies no signature."""
+    def copy(name: str, layer: dict[str, str]) -> None:
+        download, upload = http.client.HTTPConnection(source), http.client.HTTPConnection(target)
+        upload.request("POST", f"/v2/{name}/blobs/uploads/")
+        with upload.getresponse() as started:
+            location = urllib.parse.urlsplit(started.headers["Location"])
+        download.request("GET", f"/v2/{name}/blobs/{layer['digest']}")
+        body, buffer, digest = download.getresponse(), memoryview(bytearray(256 << 10)), hashlib.sha256()
+
+        def pieces() -> Iterator[memoryview]:
+            while size := body.readinto(buffer):
+                digest.update(buffer[:size])
+                yield buffer[:size]
+        upload.request("PUT", f"{location.path}?{location.query}&digest={layer['digest']}", pieces(), {"Content-Length": str(layer["size"])})
+        if upload.getresponse().status != http.client.CREATED or not layer["digest"].endswith(digest.hexdigest()):
+            raise SystemExit("the bare copy failed")
+
+    began, layers = time.process_time(), []
+    for name, digest in images.items():
+        repository = Repository(f"{source}/{name}")
+        layers += [(name, layer) for layer in json.load(repository.call("GET", f"{repository.url}/manifests/{digest}"))["layers"]]
+    with ThreadPoolExecutor(AT_A_TIME) as pool:
+        list(pool.map(lambda one: copy(*one), layers))
+    return Usage(time.process_time() - began, 0)
 
 
 def declare_airlock(images: Images, source: str, target: str) -> None:
@@ -126,19 +163,21 @@ def with_rempart(images: Images, _source: str, _target: str) -> Usage:
 
 def measure(title: str, images: Images, source: str, rounds: int) -> None:
     subjects = {"rempart-airlock": with_rempart, "oras, cosign": with_peer("oras"), "skopeo, cosign": with_peer("skopeo")}
-    runs: dict[str, list[tuple[float, Usage]]] = {name: [] for name in subjects}
+    if len(images) == 1:  # with many, Python's own time would dominate
+        subjects["SHA-256, bare copy"] = with_bare_copy
+    runs: dict[str, list[tuple[float, Usage, float]]] = {name: [] for name in subjects}
     for _ in range(rounds):
         for name, subject in subjects.items():
             with registry("target") as target:
                 declare_airlock(images, source, target)
                 os.sync()
-                began = time.monotonic()
+                began, served = time.monotonic(), cpu_of_registries()
                 usage = subject(images, source, target)
-                runs[name].append((time.monotonic() - began, usage))
+                runs[name].append((time.monotonic() - began, usage, cpu_of_registries() - served))
     for name, results in runs.items():
-        seconds, cpu = statistics.median(took for took, _ in results), statistics.median(usage.cpu for _, usage in results)
-        memory = f"{max(usage.memory for _, usage in results):.0f}" if name == "rempart-airlock" else ""
-        print(f"| {title} | {name} | {seconds:.2f} | {cpu:.2f} | {memory} |", flush=True)
+        seconds, cpu, served = (statistics.median(column) for column in zip(*((took, usage.cpu, served) for took, usage, served in results)))
+        memory = f"{max(usage.memory for _, usage, _ in results):.0f}" if name == "rempart-airlock" else ""
+        print(f"| {title} | {name} | {seconds:.2f} | {cpu:.2f} | {served:.2f} | {memory} |", flush=True)
 
 
 def main() -> None:
@@ -157,7 +196,7 @@ def main() -> None:
         large = {"acme/large": publish(source, "acme/large", 4, options.megabytes * 250_000)}
         names = [f"acme/small{number}" for number in range(options.images)]
         small = dict(zip(names, pool.map(lambda name: publish(source, name, 3, 100_000), names)))
-        print("| images | with | seconds | CPU seconds | peak MiB |\n|---|---|---|---|---|")
+        print("| images | with | seconds | CPU seconds | the registries' CPU seconds | peak MiB |\n|---|---|---|---|---|---|")
         measure(f"one of {options.megabytes} MB", large, source, options.rounds)
         measure(f"{options.images} small", small, source, options.rounds)
 

@@ -22,8 +22,9 @@ class Channel:
         """Replaces these fields of the installed spec. A change voids the approvals of unfinished releases."""
         self._api.patch("Airlock", "vendor", [{"op": "replace", "path": "/spec", "value": self._installed_spec | spec}])
 
-    def add_workload(self, tenant: Tenant, workload: str, **container: object) -> None:
-        tenant.apply(workload, {"image": None, **container}, update={"airlock": "vendor", "channel": self.name, "images": {"app": "app"}})
+    def add_workload(self, tenant: Tenant, workload: str, spec: Object | None = None, **container: object) -> None:
+        tenant.apply(workload, {"image": None, **container}, update={"airlock": "vendor", "channel": self.name, "images": {"app": "app"}},
+                     **(spec or {}))
 
     def release(self, version: str) -> str:
         return f"{self.name}-{version}"

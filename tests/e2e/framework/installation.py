@@ -23,6 +23,8 @@ class Installation:
     def __init__(self, cluster: RealCluster, registries: Registries) -> None:
         self._cluster, self._registries, self._folder = cluster, registries, temp_dir("admin")
         self.image = registries.rempart_image
+        # See boot-sandbox for the address.
+        self.registry_egress = [{"to": [{"ipBlock": {"cidr": "10.77.0.5/32"}}], "ports": [{"port": port} for port in registries.ports]}]
         self.approver_key, self._values = self._folder / "alice.pem", self._folder / "rempart-values.yaml"
         (self._folder / "charts").symlink_to(ROOT / "charts")
         shutil.copy(registries.supplier_key, self._folder)
@@ -45,7 +47,7 @@ class Installation:
         region["images"]["released"] = [self._registries.app_image.partition("@")[2]]
         region["access"] = {"exec": ["group:system:masters"], "support": {"staff": ["group:support"], "approvers": ["group:tenant-admins"]}}
         values["airlocks"][0]["spec"]["registry"]["ca"] = self._registries.ca
-        servers = [{"to": [{"ipBlock": {"cidr": "10.77.0.5/32"}}], "ports": [{"port": port} for port in self._registries.ports]}]  # see boot-sandbox
+        servers = self.registry_egress
         values["airlock"] = {"enabled": True} | {one: {"registryLoginSecretName": one, "egress": servers} for one in ("receiver", "evaluator")}
         api_server = {"cidrs": [f"{CONTROL_PLANE}/32"], "port": urlsplit(self._cluster.api.server).port}
         values["networkPolicy"] = {"enabled": True, "apiServer": api_server, "services": servers}

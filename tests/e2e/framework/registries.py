@@ -48,10 +48,16 @@ class Registries:
         """Runs crane, cosign or another of the image tools, with all permissions."""
         return run(optional_tool("image-tools", tool), *arguments, env=self.env, cwd=self._folder).stdout.strip()
 
-    def publish(self, registry: Registry, repository: str, version: str, **env: object) -> str:
-        """Pushes a version of the app with these environment variables, and signs it as the supplier. Returns its digest."""
+    def publish(self, registry: Registry, repository: str, version: str, files: dict[str, str] | None = None, **env: object) -> str:
+        """Pushes a version of the app with these files and environment variables, and signs it as the supplier. Returns its digest."""
         # REPOSITORY gives each test its own digests, which no node has pulled yet.
-        settings = (f"--env={name}={value}" for name, value in {"VERSION": version, "REPOSITORY": repository, **env}.items())
+        settings = [f"--env={name}={value}" for name, value in {"VERSION": version, "REPOSITORY": repository, **env}.items()]
+        if files:
+            root = temp_dir("layer")
+            for path, text in files.items():
+                (root / path).parent.mkdir(parents=True, exist_ok=True)
+                (root / path).write_text(text)
+            settings.append(f"--append={shutil.make_archive(str(root), 'tar', root)}")
         image = self.run("crane", "mutate", self.app_image, *settings, "--repo", f"{registry.host}/{repository}")
         self.run("cosign", "sign", "--yes", "--key=cosign.key", "--signing-config=signing.json", "--trusted-root=root.json", image)
         self.run("crane", "tag", image, version)  # last, so that the receiver never sees it unsigned
@@ -90,6 +96,12 @@ class Registries:
         run(ROOT / "hack/image-root", root, self._compile("app"), *(f"/usr/bin/{name}" for name in ("bash", "cat", "curl", "getent", "sleep", "tar")))
         shutil.copy(SOURCES / "use-key", root / "usr/bin")
         return self._push("acme/app:1", root, {"User": "65532:65532", "Entrypoint": ["app"], "Env": ["PATH=/usr/bin", "VERSION=1"]})
+
+    def push_program(self, program: Path) -> str:
+        """Pushes an image with /usr/bin/PROGRAM and its libraries."""
+        root = temp_dir("root")
+        run(ROOT / "hack/image-root", root, program)
+        return self._push(f"tools/{program.name}:1", root, {"Entrypoint": [program.name]})
 
     def _push_static(self, program: Path) -> str:
         root = temp_dir("root")

@@ -5,7 +5,7 @@ import json
 import os
 import random
 import tarfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -28,6 +28,7 @@ PERMISSIONS = {
     "approver": {"quarantine": "pull", "region": "pull"},
     "admin": {"supplier": "pull", "quarantine": "pull", "region": "pull,push"},
 }
+DEBIAN_12 = {"etc/os-release": b'ID=debian\nVERSION_ID="12"\n', "etc/debian_version": b"12.5\n"}
 Finding = tuple[str, str, str, str]  # ID, severity, package, version
 Packages = dict[str, str]  # versions by name
 
@@ -36,12 +37,17 @@ def now(**ago: float) -> str:
     return (datetime.datetime.now(datetime.UTC) - datetime.timedelta(**ago)).isoformat()
 
 
+def has(text: str, *parts: str) -> None:
+    for part in parts:
+        assert part in text, f"no '{part}' in:\n{text}"
+
+
 def trivy(*findings: Finding, architecture: str = "amd64", **ago: float) -> Object:
     """Returns a Trivy report as cosign's vuln predicate."""
     listed = [{"VulnerabilityID": name, "Severity": severity, "PkgName": package, "InstalledVersion": version,
                "PkgIdentifier": {"PURL": f"pkg:deb/debian/{package}@{version}?arch={architecture}"}} for name, severity, package, version in findings]
     result = {"SchemaVersion": 2, "Metadata": {"ImageConfig": {"os": "linux", "architecture": architecture}},
-              "Results": [{"Target": "debian", "Class": "os-pkgs", "Vulnerabilities": listed}]}
+              "Results": [{"Target": "debian", "Class": "os-pkgs", "Packages": [{"Name": "base-files"}], "Vulnerabilities": listed}]}
     return {"invocation": {}, "scanner": {"uri": "pkg:github/aquasecurity/trivy", "result": result},
             "metadata": {"scanStartedOn": now(**ago), "scanFinishedOn": now(**ago)}}
 
@@ -86,13 +92,13 @@ class SupplyChain:
         result = self.cluster.run(*command, cwd=self.folder, env=self._environment(user), stdin=stdin, fails=fails)
         return result.output if fails or merged else result.stdout.strip()
 
-    def start(self, role: str, registry_timeout: str = "60s") -> None:
+    def start(self, role: str, registry_timeout: str = "60s", login: str = "") -> None:
         """Starts or restarts the receiver or the evaluator, with its service account from the chart."""
         if role in self.programs:
             self.programs[role].stop()
         command = ["receive", "--registry-timeout", registry_timeout] if role == "receiver" else ["evaluate", "--interval", "1s"]
         self.programs[role] = Process(role, "rempart-airlock", *command, "--kubeconfig", self.cluster.account_kubeconfig(f"rempart-{role}"),
-                                      "--metrics-addr", 0, "--health-addr", 0, env=self._environment(role))
+                                      "--metrics-addr", 0, "--health-addr", 0, env=self._environment(login or role))
 
     def kill(self, role: str) -> None:
         self.programs.pop(role).kill()
@@ -103,10 +109,13 @@ class SupplyChain:
         path.write_text(content if isinstance(content, str) else json.dumps(content))
         return path
 
-    def declare(self, name: str, evidence: Object | None = None, polls: bool = True, minimum: str = "0s") -> Object:
-        """Creates an airlock with a channel for the repository acme/NAME, and a workload that follows it."""
-        def key(file: str) -> Object:
-            return {"name": file, "publicKey": (self.folder / f"{file}.pub").read_text()}
+    def key(self, file: str) -> Object:
+        return {"name": file, "publicKey": (self.folder / f"{file}.pub").read_text()}
+
+    def declare(self, name: str, evidence: Object | None = None, polls: bool = True, minimum: str = "0s",
+                change: Callable[[Object], object] | None = None) -> Object:
+        """Creates an airlock with a channel for the repository acme/NAME, and a workload that follows it. `change` edits its spec."""
+        key = self.key
         approvers = [{"name": one, "publicKey": public_key(self.folder / f"{one}.pem")} for one in APPROVERS]
         spec = {"region": "france", "registry": {"host": self.region.host, "ca": self.ca},
                 "signatures": [key("vendor") | {"repositories": ["acme/**"]}], "approvals": {"quorum": 2, "approvers": approvers},
@@ -119,17 +128,18 @@ class SupplyChain:
         if evidence:
             scans = {"maxSeverity": "Medium", "signers": [key("scanner")], "vexSigners": [key("vendor")]}
             spec["evidence"] = evidence | {"vulnerabilities": scans}
+        if change:
+            change(spec)
         airlock = custom_resource("Airlock", name, spec)
         self.api.apply(airlock, follower(name, airlock=name, channel=name, image="app"))
         return airlock
 
-    def layer(self, packages: Packages | None, filler: int) -> Path:
+    def layer(self, packages: Packages | None, filler: int, system: dict[str, bytes] = DEBIAN_12) -> Path:
         """Writes a layer with a dpkg database, in which syft finds the packages."""
         status = "".join(f"Package: {name}\nStatus: install ok installed\nArchitecture: all\nVersion: {version}\n\n"
                          for name, version in (packages or {}).items())
         path = self.write("")
-        files = {"var/lib/dpkg/status": status.encode(), "etc/os-release": b'ID=debian\nVERSION_ID="12"\n',
-                 "filler": random.Random(self._files).randbytes(filler + 16)}
+        files = {"var/lib/dpkg/status": status.encode(), **system, "filler": random.Random(self._files).randbytes(filler + 16)}
         with tarfile.open(path, "w") as tar:
             for name, content in files.items():
                 entry = tarfile.TarInfo(name)
@@ -137,25 +147,30 @@ class SupplyChain:
                 tar.addfile(entry, io.BytesIO(content))
         return path
 
-    def push(self, name: str, packages: Packages | None = None, architecture: str = "amd64", fillers: Sequence[int] = (0,)) -> str:
+    def push(self, name: str, packages: Packages | None = None, architecture: str = "amd64", fillers: Sequence[int] = (0,),
+             system: dict[str, bytes] = DEBIAN_12) -> str:
         """Pushes an image under a tag that is not a version, and returns its digest. `fillers` has the size of each layer."""
         target = f"{self.supplier.host}/acme/{name}:build"
-        layers = [word for filler in fillers for word in ("-f", self.layer(packages, filler))]
+        layers = [word for filler in fillers for word in ("-f", self.layer(packages, filler, system))]
         self.run("supplier", "crane", "append", "--oci-empty-base", *layers, "-t", target)
         return self.run("supplier", "crane", "mutate", "--set-platform", f"linux/{architecture}", target).split("@")[1]
 
     def tag(self, name: str, digest: str, version: str) -> None:
         self.run("supplier", "crane", "tag", f"{self.supplier.host}/acme/{name}@{digest}", version)
 
+    def copy_to(self, host: str, name: str, digest: str, tag: str) -> None:
+        self.run("supplier", "crane", "copy", f"{self.supplier.host}/acme/{name}@{digest}", f"{host}/acme/{name}:{tag}")
+
     def layers_of(self, name: str, digest: str) -> list[str]:
         manifest = json.loads(self.run("supplier", "crane", "manifest", f"{self.supplier.host}/acme/{name}@{digest}"))
         return [one["digest"] for one in manifest["layers"]]
 
-    def cosign(self, verb: str, name: str, digest: str, *flags: object, key: str = "vendor", older: bool = False) -> None:
+    def cosign(self, verb: str, name: str, digest: str, *flags: object, key: str = "vendor", older: bool = False, stored_in: str = "") -> None:
         user, where = ("scanner", f"{self.quarantine.host}/sas") if key == "scanner" else ("supplier", self.supplier.host)
         offline = (["--use-signing-config=false", "--new-bundle-format=false", "--tlog-upload=false"] if older else
                    ["--signing-config", "signing.json", "--trusted-root", "root.json"])
-        self.run(user, "cosign", verb, "-y", "--key", f"{key}.key", *offline, *flags, f"{where}/acme/{name}@{digest}")
+        elsewhere = ["env", f"COSIGN_REPOSITORY={where}/{stored_in}"] if stored_in else []
+        self.run(user, *elsewhere, "cosign", verb, "-y", "--key", f"{key}.key", *offline, *flags, f"{where}/acme/{name}@{digest}")
 
     def attest(self, name: str, digest: str, kind: str, predicate: str | Object, **options: Any) -> None:
         self.cosign("attest", name, digest, "--type", kind, "--predicate", self.write(predicate), **options)
@@ -167,6 +182,8 @@ class SupplyChain:
         self.attest(name, digest, "slsaprovenance1", provenance, **options)
 
     def scan(self, name: str, digest: str, report: Object, **options: Any) -> None:
+        if metadata := report["scanner"]["result"].get("Metadata"):
+            metadata["RepoDigests"] = [f"{self.quarantine.host}/sas/acme/{name}@{digest}"]
         self.attest(name, digest, "vuln", report, key="scanner", **options)
 
     def verify(self, name: str, digest: str, verb: str = "verify", *flags: str, key: str = "vendor") -> None:
@@ -194,3 +211,9 @@ class SupplyChain:
 
     def downloads(self, digest: str) -> int:
         return sum(method == "GET" and path.endswith("/blobs/" + digest) for method, path in self.front.requests)
+
+
+def signed(chain: SupplyChain, name: str, older: bool = False, **options: Any) -> str:
+    digest = chain.push(name, **options)
+    chain.cosign("sign", name, digest, older=older)
+    return digest

@@ -7,63 +7,18 @@ import json
 import tarfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import ExitStack
-from typing import Any
 
-import pytest
 import yaml
-from supply_chain import BUILDER, SupplyChain, now, trivy
+from supply_chain import BUILDER, SupplyChain, has, now, signed, trivy
 
 from lib.api import Object
 from lib.chart import NAMESPACE
-from lib.cluster import Cluster
-from lib.paths import SAMPLES, optional_tool
 from lib.registry import Fault, Request, Server
 from lib.wait import wait_until
 
 CRITICAL = ("CVE-2099-0002", "CRITICAL", "libxml2", "2.9.14")
-
-
-@pytest.fixture(scope="module")
-def shared_chain() -> Iterator[SupplyChain]:
-    tools = optional_tool("image-tools", "cosign").parent
-    with Cluster("reception") as cluster, ExitStack() as stack:
-        cluster.install_chart("--set", "airlock.enabled=true")
-        chain = SupplyChain(cluster, tools, stack)
-        cluster.api.apply(SAMPLES / "region-france.yaml", SAMPLES / "namespace-acme.yaml")
-        cluster.api.patch("SovereignRegion", "france", {"spec": {"images": {"registries": [chain.region.host]}}})
-        with cluster.start_operator(as_chart=True, env={"REMPART_REGISTRY_LOGIN_FILE": chain.docker_config("approver")}):
-            yield chain
-
-
-@pytest.fixture
-def chain(shared_chain: SupplyChain) -> Iterator[SupplyChain]:
-    chain = shared_chain
-    chain.front.fault = None
-    chain.proxy.denied.clear()
-    chain.start("receiver")
-    chain.start("evaluator")
-    yield chain
-    for airlock in chain.api.items("Airlock"):
-        chain.api.delete("Airlock", airlock["metadata"]["name"])
-    wait_until("the deletion of all airlocks", lambda: not chain.api.items("Airlock"))
-    exited = [role for role, program in chain.programs.items() if not program.running()]
-    for program in chain.programs.values():
-        program.stop()
-    assert not exited
-    assert not chain.proxy.denied, "a program tried to reach an outside host"
-
-
-def has(text: str, *parts: str) -> None:
-    for part in parts:
-        assert part in text, f"no '{part}' in:\n{text}"
-
-
-def signed(chain: SupplyChain, name: str, older: bool = False, **options: Any) -> str:
-    digest = chain.push(name, **options)
-    chain.cosign("sign", name, digest, older=older)
-    return digest
 
 
 def test_release_goes_from_push_to_rollout_and_rollback(chain: SupplyChain) -> None:
@@ -118,11 +73,11 @@ def test_release_goes_from_push_to_rollout_and_rollback(chain: SupplyChain) -> N
     exported = chain.cluster.kubectl("get", "releases.rempart.dev/web-2.4.1", "airlock/web", "namespace/kube-system", "-o", "yaml")
     carried = chain.write(exported.stdout)
     approval = chain.run("approver", "kubectl-rempart", "release", "approve", "web-2.4.1", "--key", "bruno.pem", "--from", carried, "--dry-run")
-    chain.scan("web", second, trivy(("CVE-2099-0004", "HIGH", "zlib1g", "1.3.1")), older=True)
-    chain.wait_for("web-2.4.1", "Evaluated", "Vulnerable", "CVE-2099-0004")
     chain.api.apply(approval)
-    chain.wait_for("web-2.4.1", "RolledOut", "RolledOut")  # a later scan voids no approval
+    chain.wait_for("web-2.4.1", "RolledOut", "RolledOut")
+    chain.scan("web", second, trivy(("CVE-2099-0004", "HIGH", "zlib1g", "1.3.1")), older=True)
     chain.wait_for("web-2.4.1", "Evaluated", "Vulnerable", "after the approval")
+    chain.wait_for("web-2.4.1", "RolledOut", "RolledOut")  # a later scan voids no approval
 
     chain.front.fault = lambda request: request.answer(503, headers={"Retry-After": "0"}) or True
     chain.wait_for("web", "Receiving", "Unavailable", "503", kind="Airlock")
@@ -161,6 +116,25 @@ def test_approvers_accept_a_finding_for_a_limited_time(chain: SupplyChain) -> No
     chain.approve("risk-2.0.0", "--urgent", *accept)
     chain.wait_for("risk-2.0.0", "RolledOut", "RolledOut")
     chain.wait_for("risk-2.0.0", "Evaluated", "Passed")
+
+
+def test_approval_does_not_cover_a_finding_from_before_it_arrived(chain: SupplyChain) -> None:
+    digest = signed(chain, "late")
+    chain.tag("late", digest, "2.0.0")
+    chain.declare("late", {"platforms": ["linux/amd64"]})
+    chain.wait_for("late-2.0.0", "Evaluated", "Missing")
+    chain.scan("late", digest, trivy(hours=2))
+    chain.wait_for("late-2.0.0", "Evaluated", "Passed")
+    chain.approve("late-2.0.0", by=["anne"])
+    approval = chain.run("approver", "kubectl-rempart", "release", "approve", "late-2.0.0", "--key", "bruno.pem", "--dry-run")
+    chain.scan("late", digest, trivy(CRITICAL, hours=1))
+    chain.wait_for("late-2.0.0", "Evaluated", "Vulnerable")
+    chain.api.apply(approval)
+    chain.wait_for("late-2.0.0", "Approved", "QuorumMet")
+    chain.wait_for("late-2.0.0", "Promoted", "EvidenceNotApproved", "from before it arrived")
+    assert not chain.region.has_repository("acme/late")
+    chain.approve("late-2.0.0", "--accept", CRITICAL[0], "--reason", "not reachable")
+    chain.wait_for("late-2.0.0", "RolledOut", "RolledOut")
 
 
 def test_registry_faults_are_reported_and_the_download_resumes(chain: SupplyChain, cleanup: ExitStack) -> None:

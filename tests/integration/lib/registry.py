@@ -206,6 +206,25 @@ class Registry:
         self._process.kill()
 
 
+class ReferrersRegistry:
+    """crane's registry, which has the referrers API. It needs neither TLS nor a login."""
+
+    def __init__(self) -> None:
+        bootstrap("registry")
+        self._process = Process("referrers-registry", "referrers-registry")
+        self.host = self._process.wait_until("its port", lambda: re.search(r"listening on (\S+)", self._process.output()))[1]
+
+    def requests(self) -> list[tuple[str, str]]:
+        """Returns the method and path of each request so far."""
+        return re.findall(r" (GET|HEAD|POST|PUT|PATCH|DELETE) (/\S+)", self._process.output())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._process.kill()
+
+
 class MemoryRegistry(Server):
     """A read-only registry without TLS or login. It serves `files`, whose keys are URL paths."""
 

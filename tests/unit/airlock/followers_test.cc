@@ -124,6 +124,66 @@ TEST_F(FollowersTest, ACronJobProvesAReleaseOnceAJobSucceeded) {
   EXPECT_FALSE(Observe().idle);
 }
 
+TEST_F(FollowersTest, OnlyAPodsOwnFailureCounts) {
+  const auto failure = [&](const std::string& status) {
+    PutPod((R"({"phase":"Failed",)" + status + "}").c_str());
+    return caches_.pods.Get({"acme", "a"})->failure.get();
+  };
+  const auto ended = [](const std::string& container, const std::string& reason) {
+    return R"("containerStatuses":[{"name":")" + container + R"(","state":{"terminated":{"exitCode":137,"reason":")" +
+           reason + R"("}}}])";
+  };
+  EXPECT_EQ(failure(R"("reason":"Evicted","message":"Pod ephemeral local storage usage exceeds the total limit")"),
+            "Evicted");
+  const auto evicted = [&](const std::string& why) { return failure(R"("reason":"Evicted","message":")" + why + '"'); };
+  EXPECT_EQ(evicted("The node was low on resource: memory. Container web was using 9Gi, request is 1Gi"), "Evicted");
+  EXPECT_EQ(evicted("The node was low on resource: memory. "), "");
+  EXPECT_EQ(evicted("Container sidecar exceeded its local ephemeral storage limit"), "");
+  EXPECT_EQ(failure(ended("web", "OOMKilled")), "OOMKilled");
+  EXPECT_EQ(failure(ended("sidecar", "OOMKilled")), "");
+  EXPECT_EQ(failure(ended("web", "ContainerStatusUnknown")), "");
+  EXPECT_EQ(failure(R"("reason":"Evicted","message":"Pod was rejected: The node had condition: [DiskPressure].")"), "");
+  EXPECT_EQ(failure(R"("reason":"Terminated",)" + ended("web", "Error")), "") << "the node shuts down";
+  EXPECT_EQ(failure(R"("conditions":[{"type":"DisruptionTarget","status":"True"}],)" + ended("web", "Error")), "");
+}
+
+TEST_F(FollowersTest, ACronJobFailsUnlessAJobSucceedsInTimeOrItFailedBefore) {
+  RecordEndedPods(caches_, memory_);
+  workload_.kind = child_.kind = api::ChildKind::kCronJob;
+  caches_.workloads.Put(workload_);
+  const char* failed =
+      R"({"phase":"Failed","containerStatuses":[{"name":"web","state":{"terminated":{"exitCode":1}}}]})";
+  const auto run = [&](const char* status, Duration later) {
+    PutPod(status);
+    caches_.pods.Remove({"acme", "a"}, 0);
+    return Observe(later).fails_at;
+  };
+  Put();
+  Observe();
+  SetImage('2');
+  EXPECT_EQ(run(failed, 1min), kNow + 11min);
+  EXPECT_EQ(run(failed, 2min), kNow + 11min);
+  PutPod(R"({"phase":"Running","conditions":[{"type":"Ready","status":"True"}]})");
+  EXPECT_EQ(Observe(3min).fails_at, std::nullopt);
+  PutPod(R"({"phase":"Running"})");
+  EXPECT_EQ(Observe(30min).fails_at, kNow + 31min) << "the long retry may just have succeeded";
+  EXPECT_EQ(run(R"({"phase":"Succeeded"})", 30min), std::nullopt);
+  EXPECT_EQ(run(failed, 34min), kNow + 44min);
+  SetImage('3');
+  EXPECT_EQ(run(failed, 35min), std::nullopt);
+}
+
+TEST_F(FollowersTest, AfterARestartACronJobThatIsNotKnownToHaveWorkedFailsNothing) {
+  RecordEndedPods(caches_, memory_);
+  workload_.kind = child_.kind = api::ChildKind::kCronJob;
+  caches_.workloads.Put(workload_);
+  Put();
+  PutPod(R"({"phase":"Failed","containerStatuses":[{"name":"web","state":{"terminated":{"exitCode":1}}}]})");
+  const Follower follower = Observe();
+  EXPECT_EQ(follower.fails_at, std::nullopt);
+  EXPECT_TRUE(follower.idle) << "nor does it prove the release";
+}
+
 // An autoscaler asks for more pods, say.
 TEST_F(FollowersTest, AChangeOfTheWorkloadIsNotTheReleasesFault) {
   EXPECT_TRUE(Observe().ready);

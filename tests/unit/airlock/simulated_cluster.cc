@@ -29,6 +29,7 @@ SimulatedCluster::SimulatedCluster() {
                     .namespace_selector = *kube::LabelSelector::Of({{"matchLabels", {{"wave", "canary"}}}})},
                    {.name = "production", .soak = 2h}};
   ForgetDeletedFollowers(caches_, memory_);
+  RecordEndedPods(caches_, memory_);
   caches_.nodes.Put({.meta = {.key = {"", "node"}}});
   Store(Release("1.0.0"), {.state = State::kRolledOut, .attempt = 1});
   RestartOperator();
@@ -59,6 +60,18 @@ bool SimulatedCluster::Admits(const std::string& ns, const std::string& version,
     return map.contains(ns) && std::ranges::find_first_of(map.at(ns), links->second) != map.at(ns).end();
   };
   return links == admission.restricted.end() || linked(admission.waves) || (by_controller && linked(admission.running));
+}
+
+void SimulatedCluster::Evict(SimulatedApp& app) {
+  if (app.pods.empty()) return;
+  const kube::ObjectKey key{app.key.ns, app.pods.back().name};
+  api::Pod pod = *caches_.pods.Get(key);
+  pod.meta.resource_version = 0;
+  pod.phase = api::Pod::Phase::kFailed;
+  pod.failure = "Evicted";
+  pod.failed_digests = pod.image_digests;
+  caches_.pods.Put(std::move(pod));
+  app.pods.pop_back();
 }
 
 void SimulatedCluster::RestartOperator() {

@@ -54,6 +54,7 @@ class SimulatedCluster {
   // "Failed NotReady", as the release's status names the Deployment web of a namespace; "" if it does not.
   std::string Entry(const std::string& version, const std::string& ns) const;
   bool Admits(const std::string& ns, const std::string& version, bool by_controller = false) const;
+  void Evict(SimulatedApp& app);  // by the kubelet: its newest pod fails, and is deleted before the next plan
   void RestartOperator();
   void Publish();  // the operator sees the apps as they are now, and does not plan yet
   // `tenants` act before each step.

@@ -148,16 +148,64 @@ TEST_P(OwnTrouble, NeitherBreaksNorBlocksARollout) {
   EXPECT_EQ(Entry("1.1.0", "a"), "") << "it has caught up";
 }
 
-TEST_P(OwnTrouble, DoesNotBlockARollback) {
+TEST_P(OwnTrouble, KeepsARollbackOpenButHoldsUpNobodyElse) {
   SoakInProduction();
   GetParam().cause(App("a"));
   Run(30min);
   ASSERT_EQ(Of("1.1.0").state, State::kRollingOut) << Of("1.1.0").message;
   Release("1.1.0").aborted = true;
   Run(20min);
-  EXPECT_EQ(Of("1.1.0").state, State::kAborted);
+  RestartOperator();
+  Run(20min);
   for (const char* ns : {"canary", "b", "c"}) EXPECT_EQ(App(ns).version, "1.0.0") << ns;
-  EXPECT_EQ(Entry("1.1.0", "a"), GetParam().entry) << "its pods still have the aborted image";
+  EXPECT_EQ(Of("1.1.0").state, State::kRollingBack) << "a pod still has the aborted image";
+  EXPECT_THAT(Entry("1.1.0", "a"), ::testing::StartsWith("Blocking "));
+  EXPECT_THAT(Of("1.1.0").message, HasSubstr("the rollback waits for pod a/" + App("a").pods.at(0).name));
+  Release("1.2.0");
+  Run(5h);
+  EXPECT_EQ(Of("1.2.0").state, State::kRolledOut) << Of("1.2.0").message;
+  Add("a", "web", "1.2.0");
+  Settle();
+  EXPECT_EQ(Of("1.1.0").state, State::kAborted);
+  EXPECT_EQ(Of("1.1.0").message, "aborted");
+}
+
+TEST_F(Tenants, APodThatIsLeftBehindDoesNotBlockARetry) {
+  SoakInProduction();
+  App("a").on_delete = true;
+  Release("1.1.0").aborted = true;
+  Run(20min);
+  ASSERT_EQ(Of("1.1.0").state, State::kRollingBack);
+  Release("1.1.0").aborted = false;
+  Release("1.1.0").attempt = 2;
+  Run(5h);
+  EXPECT_EQ(Of("1.1.0").state, State::kRolledOut) << Of("1.1.0").message;
+}
+
+TEST_F(Tenants, AReleaseWhosePodsAreEvictedIsRolledBack) {
+  // Every minute they are evicted before they are ready, and otherwise after.
+  for (const auto& [version, every] : {std::pair("1.1.0", 1min), std::pair("1.2.0", 7min)}) {
+    Release(version);
+    Run(2h, [&, version = std::string(version), every = every] {
+      SimulatedApp& app = App("canary");
+      if (!app.pods.empty() && app.pods.back().version == version && (now - test::kStart) % every == 0s) Evict(app);
+    });
+    EXPECT_EQ(Of(version).state, State::kRolledBack) << version;
+    EXPECT_THAT(Of(version).message, HasSubstr("its pods keep failing (Evicted)"));
+  }
+  EXPECT_THAT(WritesTo("a"), ::testing::IsEmpty());
+}
+
+TEST_F(Tenants, EvictionsThatAreRareOrOlderThanTheReleaseBreakNothing) {
+  const auto evict = [&] {
+    if ((now - test::kStart) % 7min == 0s) Evict(App("a"));
+  };
+  Run(1h, evict);
+  Release("1.1.0");
+  Run(20min, evict);
+  Evict(App("canary"));
+  Run(5h, evict);
+  EXPECT_EQ(Of("1.1.0").state, State::kRolledOut) << Of("1.1.0").message;
 }
 
 TEST_F(Tenants, ANewWorkloadThatNeverWorkedBreaksNothing) {
@@ -473,7 +521,10 @@ TEST_P(RandomTenants, NeitherBypassNorBlockARelease) {
     approved_.insert(Release(version).version);
     Run(bad.contains(version) ? 3h : 6h, [&] { Step(); });
     if (!bad.contains(version)) good = version;
-    ASSERT_EQ(Of(version).state, good == version ? State::kRolledOut : State::kRolledBack)
+    // The careless tenant can keep a bad pod. That keeps the rollback open, and holds up nobody else.
+    const bool keeps_pod = Of(version).message.contains("the rollback waits for pod canary-0/");
+    const State failed = keeps_pod ? State::kRollingBack : State::kRolledBack;
+    ASSERT_EQ(Of(version).state, good == version ? State::kRolledOut : failed)
         << version << ": " << Of(version).message;
     for (const char* ns : {"canary", "canary-2", "a", "b", "c"}) EXPECT_EQ(App(ns).version, good) << ns;
     for (const auto& [key, written] : writes)

@@ -101,6 +101,46 @@ TEST_F(CopyTest, PushesNoManifestAfterATamperedLayer) {
   EXPECT_FALSE(target.paths.contains("blobs/" + DigestOfBytes("evil")));
 }
 
+TEST_F(CopyTest, PushesIntoARepositoryThatCannotBeReadBeforeItExists) {
+  const std::string image = source.AddImage({"layer"});
+  bool exists = false, may_push = false;
+  target.before = [&](const Call& call) {
+    exists = exists || (may_push && call.method == "POST");
+    return exists ? std::nullopt : std::optional(Answer{401, {}, ReaderOf("")});
+  };
+  EXPECT_THAT(Copy(image).error().message, HasSubstr("push a blob"));
+  may_push = true;
+  ASSERT_TRUE(Copy(image));
+  EXPECT_EQ(target.paths, source.paths);
+}
+
+TEST_F(CopyTest, ListsTagsThatArePagedWithoutALink) {
+  for (const bool heeds_last : {true, false}) {
+    source.before = [&](const Call& call) {
+      const auto last = call.target.find("&last=");
+      const int first = last == std::string::npos || !heeds_last ? 1 : std::stoi(call.target.substr(last + 6)) + 1;
+      Json tags = Json::array();
+      for (int tag = first; tag < first + 1000 && tag <= 2000; ++tag) tags.push_back(std::to_string(tag));
+      return std::optional(Answer{200, {}, ReaderOf(Json{{"tags", tags}}.dump())});
+    };
+    EXPECT_EQ(Open(source)->ListTags("a", {})->size(), heeds_last ? 2000U : 1000U);
+  }
+}
+
+TEST_F(CopyTest, DownloadsATagAgainOnlyAfterItHasMoved) {
+  const auto store = *MakeStore({.host = "r.example", .cache_tags = true}, clock,
+                                [&](const Call& call, const std::stop_token&) { return source.Serve(call); });
+  const std::string first = source.AddImage({"one"}, "tag");
+  EXPECT_EQ(store->GetManifest("a", "tag", {})->digest, first);
+  source.calls.clear();
+  EXPECT_EQ(store->GetManifest("a", "tag", {})->digest, first);
+  EXPECT_THAT(source.calls, Each(StartsWith("HEAD ")));
+  const std::string second = source.AddImage({"two"}, "tag");
+  EXPECT_EQ(store->GetManifest("a", "tag", {})->digest, second);
+  source.paths.clear();
+  EXPECT_EQ(store->GetManifest("a", "tag", {}).error().kind, ErrorKind::kNotFound);
+}
+
 TEST_F(CopyTest, UploadsInPiecesAfterA413) {
   const std::string image = source.AddImage({std::string(20 << 20, 'x')});
   target.before = [](const Call& call) {

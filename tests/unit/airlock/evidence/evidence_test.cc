@@ -1,146 +1,29 @@
-// From signed attestations in a registry to verdicts. The vulnerabilities are invented.
+// From signed attestations in a registry to verdicts.
 #include <gmock/gmock.h>
 
-#include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "operator/airlock/evidence/changes.h"
-#include "operator/airlock/evidence/evidence_reader.h"
-#include "operator/airlock/reception/promotion.h"
-#include "src/base/json_members.h"
-#include "src/crypto/dsse.h"
-#include "src/crypto/private_key.h"
-#include "tests/unit/airlock/fake_registry.h"
+#include "tests/unit/airlock/evidence/evidence_fixture.h"
 
 namespace rempart::evidence::evidence_test {
 namespace {
 
-using namespace std::chrono_literals;
+using namespace test;
 using ::testing::ElementsAre;
 using ::testing::Field;
 using ::testing::HasSubstr;
 
-constexpr WallTime kNow = std::chrono::sys_days(std::chrono::year(2026) / 12 / 18);
-constexpr const char* kInToto = "application/vnd.in-toto+json";
-constexpr const char* kScan = "https://cosign.sigstore.dev/attestation/vuln/v1";
-constexpr const char* kVex = "https://openvex.dev/ns";
-constexpr const char* kProvenance = "https://slsa.dev/provenance/v0.2";
-constexpr const char* kSpdx = "https://spdx.dev/Document";
-
-Json Sbom() { return Json::parse(R"({"spdxVersion":"SPDX-2.3","packages":[{"name":"zlib","versionInfo":"1.3"}]})"); }
-
-Json Grype(const char* severity, WallTime at = kNow) {
-  Json report = Json::parse(R"({"descriptor":{"name":"grype"},"matches":[{"vulnerability":{"id":"GHSA-aaaa"},
-      "relatedVulnerabilities":[{"id":"CVE-2099-1"}],"artifact":{"name":"pad","version":"1.0","purl":"pkg:npm/%40acme/pad@1.0"}}]})");
-  report["matches"][0]["vulnerability"]["severity"] = severity;
-  return {{"scanner", {{"result", report}}}, {"metadata", {{"scanFinishedOn", FormatTime(at)}}}};
-}
-
-Json Vex(const Json& product, const char* status = "not_affected", WallTime at = kNow) {
-  const Json statement = {{"vulnerability", {{"name", "CVE-2099-1"}}},
-                          {"products", Json::array({product})},
-                          {"status", status},
-                          {"justification", "component_not_present"}};
-  return {{"@context", "https://openvex.dev/ns/v0.2.0"},
-          {"timestamp", FormatTime(at)},
-          {"statements", Json::array({statement})}};
-}
-
-class EvidenceTest : public ::testing::Test {
- protected:
-  EvidenceTest() {
-    for (const char* name : {"vendor", "scanner", "stranger", "anne", "bruno"})
-      keys.emplace(name, *crypto::PrivateKey::Generate(crypto::KeyKind::kEcdsaP256));
-    airlock.signatories.push_back({"vendor", Public("vendor"), {"acme/**"}});
-    airlock.quorum = 2;
-    for (const char* name : {"anne", "bruno"}) airlock.approvers.push_back({name, "", keys.at(name).public_key()});
-    policy.vulnerabilities = {.max_severity = api::Severity::kMedium,
-                              .signers = {{"scanner", Public("scanner")}},
-                              .vex_signers = {{"vendor", Public("vendor")}}};
-    Reset();
-  }
-  crypto::VendorKey Public(const char* name) { return *crypto::VendorKey::FromPem(keys.at(name).public_key().ToPem()); }
-
-  // A new, signed image.
-  void Reset() {
-    registry = {};
-    image = registry.Add(Manifest({}).dump());
-    Attest("vendor", "https://sigstore.dev/cosign/sign/v1", Json::object());
-  }
-  Json Entry(const std::string& type, const std::string& bytes) {
-    return {{"mediaType", type}, {"digest", registry.Add(bytes)}, {"size", bytes.size()}};
-  }
-  Json Manifest(const std::vector<Json>& layers) {
-    return {{"schemaVersion", 2}, {"config", Entry("config", "{}")}, {"layers", layers}};
-  }
-  static std::string StatementOf(const char* type, const Json& predicate, const std::string& subject) {
-    return Json{{"_type", "https://in-toto.io/Statement/v1"},
-                {"subject", {{{"digest", {{"sha256", subject.substr(7)}}}}}},
-                {"predicateType", type},
-                {"predicate", predicate}}
-        .dump();
-  }
-  // Returns the document's digest.
-  std::string Attest(const char* key, const char* type, const Json& predicate, const std::string& subject = "") {
-    const auto envelope =
-        crypto::SignDsse(kInToto, StatementOf(type, predicate, subject.empty() ? image : subject), keys.at(key));
-    const Json layer = Entry("application/vnd.dev.sigstore.bundle.v0.3+json",
-                             Json{{"dsseEnvelope", crypto::EncodeDsse(*envelope)}}.dump());
-    Json manifest = Manifest({layer});
-    manifest["subject"] = {{"digest", image}};
-    registry.referrers[image].push_back(registry.Add(manifest.dump()));
-    return layer["digest"];
-  }
-
-  std::vector<Check> Checks(const Terms& terms = {.at = kNow}) {
-    airlock.reception = api::Reception{.evidence = policy};
-    reader = std::make_unique<EvidenceReader>(std::make_shared<api::Airlock>(airlock),
-                                              api::ReleaseImage{"web", "acme/web", image});
-    EXPECT_TRUE(reader->Read(registry, {}));
-    return Evaluate(reader->evidence(), policy, terms, reader->Loader(registry, {})).checks;
-  }
-  std::string Reason() {
-    const auto checks = Checks();
-    return WorstOf(checks)->reason;
-  }
-
-  void Approve(const char* who, const std::optional<airlock::EvidenceTerms>& terms) {
-    auto approval = std::make_shared<api::ReleaseApproval>();
-    approval->meta.created = kNow;
-    approval->envelope =
-        *crypto::SignDsse(kInToto, airlock::ApprovalStatement(release, airlock, "c", kNow + 720h, terms), keys.at(who));
-    approvals.push_back(approval);
-  }
-  airlock::EvidenceTerms Seen() {
-    airlock::EvidenceTerms terms;
-    for (const Check& check : Checks()) terms.digests.insert(check.evidence.begin(), check.evidence.end());
-    return terms;
-  }
-  reception::PromotionPlan Plan(WallTime now = kNow) {
-    return reception::PlanPromotion(
-        release, airlock, "c", approvals, [&](const Terms& terms) { return Checks(terms); }, now);
-  }
-
-  std::map<std::string, crypto::PrivateKey> keys;
-  api::Airlock airlock;
-  api::EvidencePolicy policy;
-  api::Release release;
-  std::vector<api::ReleaseApprovalPtr> approvals;
-  airlock::test::FakeRegistry registry;
-  std::string image;
-  std::unique_ptr<EvidenceReader> reader;
-};
-
 // goharbor/harbor#16732
 TEST_F(EvidenceTest, NoMissingOrUnreadableReportPasses) {
   EXPECT_EQ(Reason(), "Missing");
-  Json undated = Grype("Low"), of_another = Grype("Low");
+  Json undated = Grype("Low"), of_another = Grype("Low"), other_id = Grype("Low");
   undated["metadata"]["scanFinishedOn"] = "0001-01-01T00:00:00Z";
-  of_another["scanner"]["result"]["source"]["target"]["repoDigests"] = {"acme/web@sha256:" + std::string(64, '0')};
+  of_another["scanner"]["result"]["source"]["target"] = {{"repoDigests", {"acme/web@sha256:" + std::string(64, '0')}}};
+  other_id["scanner"]["result"]["source"]["target"]["imageID"] = "sha256:" + std::string(64, '0');
   for (const Json& report :
-       {Json::object(), Json("text"), undated, of_another, Grype("Low", kNow + 1h),
+       {Json::object(), Json("text"), undated, of_another, other_id, Grype("Low", kNow + 1h),
         Json::parse(R"({"CreatedAt":"2026-12-18T00:00:00Z","SchemaVersion":2})"),
         Json::parse(R"({"descriptor":{"name":"grype","timestamp":"2026-12-18T00:00:00Z"},"matches":null})")}) {
     Reset();
@@ -247,7 +130,8 @@ TEST_F(EvidenceTest, EachEntryOfAnIndexNeedsItsOwnReport) {
   image = registry.Add(Json{{"schemaVersion", 2}, {"manifests", {hidden, first, second}}}.dump());
   Attest("vendor", "https://sigstore.dev/cosign/sign/v1", Json::object());
   Json report = Grype("Low");
-  report["scanner"]["result"]["source"]["target"] = {{"os", "linux"}, {"architecture", "amd64"}};
+  report["scanner"]["result"]["source"]["target"] = {
+      {"os", "linux"}, {"architecture", "amd64"}, {"repoDigests", {"acme/web@" + image}}};
   Attest("scanner", kScan, report);
   EXPECT_EQ(Reason(), "Missing") << "it could be of either";
   Attest("scanner", kScan, report, second["digest"]);
@@ -335,6 +219,91 @@ TEST_F(EvidenceTest, ApprovalsOutlastALaterScanAndTheReportsAge) {
   Approve("bruno", Seen());
   Attest("scanner", kScan, Grype("Critical"));
   EXPECT_TRUE(Plan(kNow + 500h).allowed);
+}
+
+TEST_F(EvidenceTest, AnApprovalDoesNotCoverWhatWasKnownBeforeItArrived) {
+  Attest("scanner", kScan, Grype("Low", kNow - 2h));
+  auto stale = Seen();
+  Attest("scanner", kScan, Grype("Critical", kNow - 1h));
+  for (const char* who : {"anne", "bruno"}) Approve(who, stale);
+  EXPECT_THAT(Plan().message, HasSubstr("before it arrived, image web, vulnerabilities: above Medium: GHSA-aaaa"));
+  release.promoted_under = airlock.rules_digest = "rules";
+  approvals.clear();
+  for (const char* who : {"anne", "bruno"}) Approve(who, stale);
+  EXPECT_TRUE(Plan().allowed) << "a report that is attested late stops no rollout";
+  release.promoted_under.clear();
+  stale.accepted = {{"GHSA-aaaa", "not reachable", kNow + 1h}};
+  for (const char* who : {"anne", "bruno"}) Approve(who, stale);
+  EXPECT_TRUE(Plan().allowed);
+}
+
+TEST_F(EvidenceTest, OnlyAnEarlierRevocationOfVexVoidsAnApproval) {
+  const Json product = {{"@id", "pkg:oci/web"}};
+  Attest("scanner", kScan, Grype("Critical", kNow - 3h));
+  Attest("vendor", kVex, Vex(product, "not_affected", kNow - 2h));
+  for (const char* who : {"anne", "bruno"}) Approve(who, Seen());
+  Attest("vendor", kVex, Vex(product, "affected", kNow + 1min));
+  EXPECT_TRUE(Plan(kNow + 1h).allowed);
+  Attest("vendor", kVex, Vex(product, "affected", kNow - 1h));
+  EXPECT_FALSE(Plan(kNow + 1h).allowed);
+}
+
+TEST_F(EvidenceTest, BuildersAndSourcesMatchByPattern) {
+  policy = {.builders = {"https://ci.example/acme/web/runs/**"}, .source_repositories = {"https://git.example/acme/*"}};
+  const auto reason = [&](const char* builder, const char* source) {
+    Reset();
+    Attest(
+        "vendor", kProvenance,
+        {{"builder", {{"id", builder}}},
+         {"invocation", {{"configSource", {{"uri", source}}}}},
+         {"materials", Json::array({{{"uri", "pkg:docker/golang"}}, {{"uri", "git+https://git.example/acme/web"}}})}});
+    return Reason();
+  };
+  const char* run = "https://ci.example/acme/web/runs/1/attempts/1";
+  EXPECT_EQ(reason(run, "git+https://git.example/acme/web.git@refs/tags/v1"), "Passed");
+  EXPECT_EQ(reason("https://ci.example/acme/web-fork/runs/1", "https://git.example/acme/web"), "WrongBuilder");
+  EXPECT_EQ(reason("https://ciXexample/acme/web/runs/1", "https://git.example/acme/web"), "WrongBuilder");
+  for (const char* source : {"https://git.example/fork/web", "https://git.example/acme/a/b", ""})
+    EXPECT_EQ(reason(run, source), "WrongSource") << source;
+}
+
+TEST_F(EvidenceTest, ABuilderAttestsProvenanceAndSignsNoImage) {
+  policy = {.builders = {"b"}, .provenance_signers = {{"builder", Public("stranger")}}};
+  Attest("stranger", kProvenance, {{"builder", {{"id", "b"}}}});
+  EXPECT_EQ(Reason(), "Passed");
+  registry.referrers.clear();
+  Attest("stranger", "https://sigstore.dev/cosign/sign/v1", Json::object());
+  EXPECT_EQ(Reason(), "NotSigned");
+}
+
+TEST_F(EvidenceTest, OnlyTheFinalStagesSbomCountsInAnIndex) {
+  policy = {.needs_sbom = true};
+  const std::string plain = image;
+  const auto build = [&](const std::vector<std::string>& names) {
+    std::vector<Json> layers;
+    for (const std::string& name : names) {
+      Json sbom = Sbom();
+      sbom["name"] = name;
+      if (name != "sbom") sbom["packages"].push_back({{"name", "gcc"}});
+      layers.push_back(Entry(kInToto, StatementOf(kSpdx, sbom, plain)));
+    }
+    layers.push_back(Entry(kInToto, StatementOf(kProvenance, {{"builder", {{"id", "b"}}}}, plain)));
+    Json attestation = Entry("manifest", Manifest(layers).dump());
+    attestation["platform"] = {{"os", "unknown"}, {"architecture", "unknown"}};
+    attestation["annotations"] = {{"vnd.docker.reference.type", "attestation-manifest"}};
+    image = registry.Add(
+        Json{{"schemaVersion", 2}, {"manifests", {Entry("manifest", registry.things[plain]), attestation}}}.dump());
+    Attest("vendor", "https://sigstore.dev/cosign/sign/v1", Json::object());
+  };
+  build({"sbom-builder"});
+  EXPECT_EQ(Reason(), "Missing");
+  build({"sbom", "sbom-builder"});
+  EXPECT_EQ(Checks().back().message, "SPDX-2.3 with 1 packages");
+  airlock.signatories = {{"none", api::SignerIdentity::Unsigned(), {"acme/web"}}};
+  policy.builders = {"b"};
+  EXPECT_THAT(Checks(), ElementsAre(Field(&Check::reason, "Unsigned"), Field(&Check::reason, "Passed"),
+                                    Field(&Check::reason, "Missing")))
+      << "nobody has signed the provenance of an unsigned index";
 }
 
 TEST_F(EvidenceTest, AnApprovalWithoutPassingEvidenceDoesNotCount) {

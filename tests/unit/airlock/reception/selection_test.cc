@@ -1,5 +1,6 @@
 #include "operator/airlock/reception/selection.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include <memory>
@@ -40,11 +41,43 @@ TEST(VersionRange, ReadsRangesAsHelmUsersWriteThem) {
   }
 }
 
+using Tags = std::vector<std::vector<std::string>>;
+
+api::SourceChannel ChannelOf(const Tags& tags, const std::string& pattern, const std::string& range) {
+  return {"web", std::vector<api::SourceImage>(tags.size(), {"app", "acme/web", pattern}), range};
+}
+
+// Each as "VERSION TAG TAG".
+std::vector<std::string> Offered(const Tags& tags, const std::string& pattern = "", const std::string& range = "") {
+  std::vector<std::string> lines;
+  for (const OfferedVersion& one : CommonVersions(ChannelOf(tags, pattern, range), tags))
+    lines.push_back(fmt::format("{} {}", one.version, fmt::join(one.tags, " ")));
+  return lines;
+}
+
 TEST(CommonVersions, AreFullVersionsThatEveryImageHasNewestFirst) {
   EXPECT_THAT(
-      CommonVersions(
-          {{"2.9.0", "latest", "2.10.0", "2.11.0", "2.10", "2.1.0_b5"}, {"2.10", "2.1.0_b5", "2.10.0", "2.9.0"}}, ""),
-      ElementsAre("2.10.0", "2.9.0", "2.1.0+b5"));
+      Offered({{"2.9.0", "latest", "2.10.0", "2.11.0", "2.10", "2.1.0_b5"}, {"2.10", "2.1.0_b5", "2.10.0", "v2.9.0"}}),
+      ElementsAre("2.10.0 2.10.0 2.10.0", "2.9.0 2.9.0 v2.9.0", "2.1.0+b5 2.1.0_b5 2.1.0_b5"));
+}
+
+TEST(CommonVersions, APatternExtractsTheVersionAndFixesTheVariant) {
+  EXPECT_THAT(
+      Offered({{"16.9-alpine", "16.10-alpine", "16.11", "16-alpine", "17.0-alpine"}}, R"((\d+\.\d+)-alpine)", "16.x"),
+      ElementsAre("16.10 16.10-alpine", "16.9 16.9-alpine"));
+  EXPECT_THAT(Offered({{"2024.09", "2024.10", "2025", "2025.0.0", "."}}, "([0-9.]+)"),
+              ElementsAre("2025.0.0 2025.0.0", "2024.10 2024.10", "2024.09 2024.09"));
+}
+
+TEST(CommonVersions, RevisionsAreNumbersAndCountForNoRange) {
+  EXPECT_THAT(Offered({{"1.2.3-r9", "1.2.3-r10", "1.2.3", "1.2.2-r99"}}, R"(([0-9.]+)(?:-r(\d+))?)", ">=1.2.3"),
+              ElementsAre("1.2.3-r.10 1.2.3-r10", "1.2.3-r.9 1.2.3-r9", "1.2.3-r.0 1.2.3"));
+}
+
+TEST(WhyNoVersion, ShowsTheTagsThatThereAre) {
+  const auto why = [](const Tags& tags, const char* range) { return WhyNoVersion(ChannelOf(tags, "", range), tags); };
+  EXPECT_THAT(why({{"16.4", "latest"}}, ""), HasSubstr("(it has 16.4, latest): set the channel's tagPattern"));
+  EXPECT_THAT(why({{"1.0.0", "1.2.0"}, {"1.1.0"}}, "^1"), HasSubstr("acme/web:1.2.0, acme/web:1.1.0"));
 }
 
 api::ReleasePtr MakeRelease(const std::string& version, const std::string& state, const std::string& status = "") {
@@ -78,6 +111,12 @@ TEST(SelectNewVersions, AnUnsignedOrAbortedNewerOneDoesNotEndTheChannel) {
        MakeRelease("2.5.0", "Aborted"), MakeRelease("2.4.0", "RolledOut")},
       {}};
   EXPECT_THAT(SelectNewVersions({"99.0.0", "2.5.0", "2.4.1"}, state), ElementsAre("2.4.1"));
+}
+
+TEST(SelectNewVersions, AWithdrawnNewerOneDoesNotEndTheChannel) {
+  const ChannelState state{
+      {MakeRelease("2.5.0", "Pending", R"({"evaluation":{"promotion":{"reason":"WithdrawnBySupplier"}}})")}, {}};
+  EXPECT_THAT(SelectNewVersions({"2.4.1"}, state), ElementsAre("2.4.1"));
 }
 
 TEST(SelectActive, StaysSmallAfterAYear) {

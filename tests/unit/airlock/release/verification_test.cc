@@ -135,7 +135,7 @@ TEST_F(VerificationTest, ListsEveryKeyThatVerifiedEachImage) {
   registry_->referrers[image_].push_back(registry_->Add(Vector("p384.sign.referrer.json")));
   airlock_.signatories.push_back({"vend", crypto::VendorKey::FromPem(Vector("p384.pub")).value(), {"acme/web"}});
   release_.images.push_back({"job", "acme/job", image_});
-  const std::string first = airlock_.signatories[0].key.id(), second = airlock_.signatories[1].key.id();
+  const std::string first = airlock_.signatories[0].identity.id(), second = airlock_.signatories[1].identity.id();
   const std::vector<VerifyingKey> keys{{"web", "vendor", first}, {"web", "vend", second}, {"job", "vendor", first}};
   EXPECT_EQ(Find().keys, keys);
   EXPECT_EQ(Find().message, "signed by vendor, vend");

@@ -1,0 +1,219 @@
+// `release create`: resolves image tags to digests, and writes or prints the Release.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "operator/airlock/reception/selection.h"
+#include "operator/airlock/rollout/version.h"
+#include "operator/api/images.h"
+#include "operator/cli/release/release_actions.h"
+#include "src/base/hex.h"
+#include "src/manifest/write_yaml.h"
+#include "src/oci/store.h"
+
+namespace rempart::cli {
+namespace {
+
+struct ImageArgument {
+  std::string text, host;  // as given; "" for no host
+  api::ReleaseImage image;
+  bool is_bare = false;  // without a tag or a digest
+};
+
+Result<ImageArgument> ParseImageArgument(const std::string& text, const std::string& version) {
+  const std::size_t equals = text.find('=');
+  const std::string reference = text.substr(equals == std::string::npos ? 0 : equals + 1);
+  const std::string tagged = reference.substr(0, reference.find('@'));
+  const std::string_view name = api::ImageName(reference), repository = api::ImageRepository(reference);
+  ImageArgument read{text,
+                     name == repository ? "" : std::string(name.substr(0, name.find('/'))),
+                     {.name = equals == std::string::npos ? "" : text.substr(0, equals),
+                      .repository = std::string(repository),
+                      .digest = tagged == reference ? "" : reference.substr(tagged.size() + 1),
+                      .tag = tagged == name ? "" : tagged.substr(name.size() + 1)}};
+  api::ReleaseImage& image = read.image;
+  if (read.host == "docker.io" && !image.repository.contains('/')) image.repository.insert(0, "library/");
+  read.is_bare = reference == name;
+  if (read.is_bare) image.tag = airlock::TagOfVersion(version);
+  if ((equals != std::string::npos && !api::kLabelValueRule.holds(image.name)) ||
+      !api::kRepositoryNameRule.holds(image.repository) || (tagged != name && !oci::IsTag(image.tag)) ||
+      (tagged != reference && !IsSha256Digest(image.digest)))
+    return Fail(Error::Invalid(text + ": expected [NAME=][REGISTRY/]REPOSITORY[:TAG][@DIGEST], like acme/web:2.4.1"));
+  return read;
+}
+
+// The airlock's registries. The first is where a new release's images are expected.
+std::vector<api::RegistryAddress> RegistriesOf(const api::Airlock& airlock) {
+  std::vector<api::RegistryAddress> registries;
+  if (const auto& reception = airlock.reception) {
+    if (reception->source) registries.push_back(*reception->source);
+    registries.push_back(reception->quarantine);
+  }
+  registries.push_back({airlock.registry, "", airlock.registry_ca});
+  return registries;
+}
+
+// Returns the image's registry, and removes that registry's prefix from its repository.
+api::RegistryAddress Locate(ImageArgument& argument, const std::vector<api::RegistryAddress>& registries) {
+  if (argument.host.empty()) return registries.front();
+  for (const api::RegistryAddress& one : registries) {
+    const std::string prefix = one.prefix.empty() ? "" : one.prefix + "/";
+    if (one.host != argument.host || !argument.image.repository.starts_with(prefix)) continue;
+    argument.image.repository.erase(0, prefix.size());
+    return one;
+  }
+  return {argument.host, "", ""};
+}
+
+const api::SourceChannel* FindSourceChannel(const api::Airlock& airlock, const std::string& channel) {
+  if (!airlock.reception) return nullptr;
+  const auto found = std::ranges::find(airlock.reception->channels, channel, &api::SourceChannel::name);
+  return found == airlock.reception->channels.end() ? nullptr : &*found;
+}
+
+Result<const api::Airlock*> ChooseAirlock(const ReleaseArguments& arguments, const ReleaseObjects& objects,
+                                          const std::vector<ImageArgument>& images) {
+  const auto accepts_images = [&](const api::Airlock& airlock) {
+    return std::ranges::all_of(images, [&](ImageArgument one) {
+      Locate(one, RegistriesOf(airlock));
+      return !airlock.SignatoriesFor(one.image.repository).empty();
+    });
+  };
+  const auto has_channel = [&](const api::Airlock* airlock) {
+    return FindSourceChannel(*airlock, arguments.channel) != nullptr ||
+           std::ranges::any_of(objects.releases, [&](const api::Release& one) {
+             return one.airlock == airlock->meta.key.name && one.channel == arguments.channel;
+           });
+  };
+  std::vector<const api::Airlock*> found;
+  for (const api::Airlock& one : objects.airlocks)
+    if ((arguments.airlock.empty() || one.meta.key.name == arguments.airlock) && accepts_images(one))
+      found.push_back(&one);
+  if (std::ranges::any_of(found, has_channel)) std::erase_if(found, std::not_fn(has_channel));
+  if (found.size() == 1) return found.front();
+  if (found.empty())
+    return Fail(Error::NotFound(fmt::format("no Airlock{} lists these images' repositories in spec.signatures",
+                                            arguments.airlock.empty() ? "" : " named " + arguments.airlock)));
+  std::vector<std::string> names;
+  std::ranges::transform(found, std::back_inserter(names), [](const api::Airlock* one) { return one->meta.key.name; });
+  return Fail(Error::Invalid(fmt::format("add --airlock with one of: {}", fmt::join(names, ", "))));
+}
+
+// Workloads refer to an image by its name, so it keeps the one that it has in the channel.
+std::string DefaultImageName(const std::string& repository, const api::SourceChannel* source,
+                             const std::vector<const api::Release*>& newest_first) {
+  if (source != nullptr)
+    for (const api::SourceImage& image : source->images)
+      if (image.repository == repository) return image.name;
+  for (const api::Release* release : newest_first)
+    for (const api::ReleaseImage& image : release->images)
+      if (image.repository == repository) return image.name;
+  return repository.substr(repository.rfind('/') + 1);
+}
+
+std::vector<const api::Release*> ReleasesOfChannel(const ReleaseObjects& objects, const std::string& airlock,
+                                                   const std::string& channel) {
+  std::vector<const api::Release*> releases;
+  for (const api::Release& one : objects.releases)
+    if (one.airlock == airlock && one.channel == channel) releases.push_back(&one);
+  std::ranges::sort(releases, [](const api::Release* a, const api::Release* b) {
+    return airlock::CompareVersions(a->version, b->version) > 0;
+  });
+  return releases;
+}
+
+// `airlock`: null with --offline. Adds to `warnings`.
+Status ResolveImage(ImageArgument& argument, const api::Airlock* airlock, const ReleaseDeps& deps,
+                    std::string& warnings) {
+  api::ReleaseImage& image = argument.image;
+  if (airlock == nullptr && argument.host.empty())
+    return image.digest.empty() ? Fail(Error::Invalid("--offline needs its registry, or its digest")) : Status();
+  const auto registries = airlock != nullptr ? RegistriesOf(*airlock) : std::vector<api::RegistryAddress>();
+  const api::RegistryAddress address = Locate(argument, registries);
+  const auto registry = deps.open_registry(address);
+  const auto manifest =
+      registry ? (*registry)->GetManifest(image.repository, image.digest.empty() ? image.tag : image.digest, {})
+               : Fail(registry.error());
+  if (!manifest) return Fail(manifest.error());
+  // The receiver compares the recorded tag with the supplier's, so only a tag that was read there is recorded.
+  const bool is_expected = airlock == nullptr || address == registries.front();
+  if (!image.digest.empty() || !is_expected) image.tag.clear();
+  image.digest = manifest->digest;
+  if (!is_expected)
+    warnings +=
+        fmt::format("warning: the airlock reads {} from {}: copy it there with its signatures if it is missing\n",
+                    image.ref(), registries.front().host);
+  return {};
+}
+
+Result<std::vector<api::ReleaseImage>> ResolveImages(std::vector<ImageArgument> given, const api::Airlock* airlock,
+                                                     const std::vector<const api::Release*>& earlier,
+                                                     const std::string& channel, const ReleaseDeps& deps,
+                                                     std::string& warnings) {
+  std::vector<api::ReleaseImage> images;
+  const api::SourceChannel* source = airlock != nullptr ? FindSourceChannel(*airlock, channel) : nullptr;
+  const bool has_pattern = source != nullptr && std::ranges::any_of(source->images, [](const api::SourceImage& one) {
+                             return !one.tag_pattern.empty();
+                           });
+  for (ImageArgument& one : given) {
+    if (one.is_bare && has_pattern)
+      return Fail(Error::Invalid(one.text + ": add its tag, because the channel has a tagPattern"));
+    if (auto resolved = ResolveImage(one, airlock, deps, warnings); !resolved)
+      return Fail(std::move(resolved).error().While(one.text));
+    if (one.image.name.empty()) one.image.name = DefaultImageName(one.image.repository, source, earlier);
+    if (std::ranges::count(images, one.image.name, &api::ReleaseImage::name) > 0)
+      return Fail(Error::Invalid(fmt::format("two images have the name {}: write NAME={}", one.image.name, one.text)));
+    images.push_back(std::move(one.image));
+  }
+  return images;
+}
+
+}  // namespace
+
+CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+  if (!api::kLabelValueRule.holds(arguments.channel)) return Unusable("CHANNEL: expected a name like web");
+  if (!api::kVersionRule.holds(arguments.version)) return Unusable("VERSION: expected a semantic version like 2.4.1");
+  if (arguments.offline && arguments.airlock.empty()) return Unusable("--offline needs --airlock");
+  std::vector<ImageArgument> given;
+  for (const std::string& text : arguments.images) {
+    auto image = ParseImageArgument(text, arguments.version);
+    if (!image) return Unusable(image.error().message);
+    given.push_back(*std::move(image));
+  }
+  const auto objects = arguments.offline ? ReleaseObjects() : deps.objects();
+  if (!objects) return Unusable(objects.error().message);
+  const auto airlock = arguments.offline ? nullptr : ChooseAirlock(arguments, *objects, given);
+  if (!airlock) return Failed(airlock.error());
+  const std::string& airlock_name = *airlock != nullptr ? (*airlock)->meta.key.name : arguments.airlock;
+  const auto earlier = ReleasesOfChannel(*objects, airlock_name, arguments.channel);
+  std::string warnings;
+  const auto images = ResolveImages(std::move(given), *airlock, earlier, arguments.channel, deps, warnings);
+  if (!images) return Failed(images.error());
+
+  const std::string name = reception::ReleaseName(arguments.channel, arguments.version);
+  const Json release = api::ReleaseManifest(name, airlock_name, arguments.channel, arguments.version, *images);
+  const bool prints = arguments.dry_run || arguments.offline;
+  const auto same_image = [](const auto& a, const auto& b) { return a.name == b.name && a.ref() == b.ref(); };
+  for (const api::Release* other : earlier) {
+    if (airlock::CompareVersions(other->version, arguments.version) != 0) continue;
+    if (!std::ranges::is_permutation(other->images, *images, same_image))
+      return Failed(Error::Conflict(fmt::format(
+          "the Release {} has this version with other images: give a higher version", other->meta.key.name)));
+    if (!prints) return {fmt::format("release.rempart.dev/{} unchanged\n", other->meta.key.name), warnings, 0};
+  }
+  if (!earlier.empty() && airlock::CompareVersions(earlier.front()->version, arguments.version) > 0)
+    warnings +=
+        fmt::format("warning: {} is newer, and a channel's versions only go up\n", earlier.front()->meta.key.name);
+  if (prints) return {manifest::YamlBlock(nlohmann::ordered_json(release)) + "\n", warnings, 0};
+  if (auto created = deps.create(release); !created) return Failed(created.error());
+  std::string said;
+  for (const api::ReleaseImage& image : *images) said += fmt::format("{}  {}\n", image.name, image.ref());
+  return {said + fmt::format("release.rempart.dev/{} created\n", name), warnings, 0};
+}
+
+}  // namespace rempart::cli

@@ -19,7 +19,9 @@ bool RunsJobs(const api::Child& child) {
 }
 
 // A pod that is stopped at its Job's deadline may exit with 0 too.
-bool HasSucceeded(const api::Pod& pod) { return pod.phase == api::Pod::Phase::kSucceeded && !pod.meta.deleting; }
+bool HasSucceeded(const api::Pod& pod) {
+  return pod.phase == api::Pod::Phase::kSucceeded && !pod.meta.deleting && pod.failure.empty();
+}
 
 int CountWanted(const api::Child& child) {
   return child.kind == api::ChildKind::kDaemonSet ? child.replicas : child.wanted;

@@ -88,8 +88,7 @@ std::vector<std::string> ReadUnreadyDigests(kube::View pod) {
 namespace {
 
 // Only the kubelet's message says which containers used too much (pkg/kubelet/eviction/helpers.go).
-PodFailure ReadEviction(kube::View pod) {
-  const std::string_view message = pod["status"]["message"].Str();
+PodFailure ReadEviction(kube::View pod, std::string_view message) {
   const bool names_containers = message.contains("Container ");
   // The first is a new pod on a node under pressure. The second stayed within its requests.
   if (message.starts_with("Pod was rejected") || (message.starts_with("The node was low") && !names_containers))
@@ -107,16 +106,21 @@ PodFailure ReadEviction(kube::View pod) {
 
 PodFailure ReadPodFailure(kube::View pod) {
   const kube::View status = pod["status"];
-  if (status["phase"].Str() != "Failed") return {};
+  const bool succeeded = status["phase"].Str() == "Succeeded";
+  if (status["phase"].Str() != "Failed" && !(succeeded && pod["spec"]["restartPolicy"].Str() == "Always")) return {};
   const std::string_view reason = status["reason"].Str();
-  if (reason == "Evicted") return ReadEviction(pod);
+  if (reason == "Evicted") return ReadEviction(pod, status["message"].Str());
   if (reason == "DeadlineExceeded") return {std::string(reason), ReadImageDigests(pod["spec"])};
-  bool disrupted = !reason.empty() || pod["metadata"]["deletionTimestamp"].exists();
+  kube::View disruption;
   status["conditions"].ForEachElement([&](kube::View one) {
-    disrupted = disrupted || (one["type"].Str() == "DisruptionTarget" && one["status"].Str() == "True");
+    if (one["type"].Str() == "DisruptionTarget" && one["status"].Str() == "True") disruption = one;
   });
+  if (const auto why = disruption["message"].Str(); why.starts_with("The node was low")) return ReadEviction(pod, why);
+  if (disruption.exists() || !reason.empty() || pod["metadata"]["deletionTimestamp"].exists()) return {};
+  // An evicted pod whose containers exit with 0 is Succeeded, without a reason (kubernetes/kubernetes#120182). Nothing
+  // else ends a pod that always restarts.
+  if (succeeded) return ReadEviction(pod, "");
   PodFailure failure;
-  if (disrupted) return failure;
   std::map<std::string_view, std::string_view> ended;  // the reason, by container
   for (const char* list : {"containerStatuses", "initContainerStatuses"}) {
     status[list].ForEachElement([&](kube::View container) {

@@ -11,8 +11,10 @@ from lib.api import Api, field
 from lib.wait import wait_until
 
 # With $BAD set, the first exceeds its pod's ephemeral storage, and the second its memory.
-FILLS_DISK = {"command": ["bash", "-c", "[[ -z $BAD ]] || cat /usr/bin/* >/tmp/cache; exec app"], "resources": {"limits": {"ephemeral-storage": "1Mi"}}}
-FILLS_MEMORY = {"command": ["bash", "-c", "[[ -z $BAD ]] || printf -v all %99999999s; [[ $JOB ]] || exec app"], "resources": {"limits": {"memory": "32Mi"}}}
+FILLS_DISK = {"command": ["bash", "-c", "[[ -z $BAD ]] || cat /usr/bin/* >/tmp/cache; exec app"],
+              "resources": {"limits": {"ephemeral-storage": "1Mi"}}}
+FILLS_MEMORY = {"command": ["bash", "-c", "[[ -z $BAD ]] || printf -v all %99999999s; [[ $JOB ]] || exec app"],
+                "resources": {"limits": {"memory": "32Mi"}}}
 
 
 def test_received_image_is_pulled_by_digest_after_promotion(api: Api, registries: Registries, channel: Channel, tenant: Tenant) -> None:
@@ -57,7 +59,7 @@ def test_crashing_release_is_rolled_back_before_production(api: Api, channel: Ch
 
 def test_evictions_and_oom_kills_roll_back_every_kind(api: Api, new_channel: Callable[[], Channel], tenant: Tenant) -> None:
     """Each workload has its own channel, so that they fail side by side."""
-    job = {"pod": {"restartPolicy": "Never"}, "cronJob": {"schedule": "* * * * *", "jobTemplate": {"backoffLimit": 0}}}
+    job = {"pod": {"restartPolicy": "Never"}, "cronJob": {"schedule": "* * * * *", "jobTemplate": {"spec": {"backoffLimit": 0}}}}
     workloads = {"deployment": ({}, FILLS_DISK, "Evicted"), "daemons": ({"daemonSet": {}}, FILLS_DISK, "Evicted"),
                  "stateful": ({"statefulSet": {}}, FILLS_MEMORY, "OOMKilled"),
                  "jobs": (job, FILLS_MEMORY | {"env": [{"name": "JOB", "value": "1"}], "readinessProbe": None}, "OOMKilled")}
@@ -80,8 +82,9 @@ def test_evictions_and_oom_kills_roll_back_every_kind(api: Api, new_channel: Cal
         causes.update(one["involvedObject"]["name"].split("-")[0] for one in events)
         causes.update(name for name, (_, _, cause) in workloads.items() if cause in json.dumps(tenant.pods(name)))
         return all(field(api.get("Release", one.release("2.0.0")), "status.state") == "WentBack" for one in channels.values())
-    wait_until("all four releases to roll back", have_rolled_back, 2 * POD_TIMEOUT, interval=1)
+    wait_until("all four releases to roll back", have_rolled_back, POD_TIMEOUT, interval=1)
     assert causes == set(workloads), "each failed in the way that the case is about"
+    assert "its pods keep failing (Evicted)" in field(api.get("Release", channels["deployment"].release("2.0.0")), "status.message")
     for name in workloads:
         running = [pod for pod in tenant.pods(name) if pod["status"]["phase"] not in ("Failed", "Succeeded")]
         assert all(field(pod, "spec.containers.0.image").endswith(good[name]) for pod in running)
@@ -98,13 +101,13 @@ def test_rollback_is_not_finished_while_a_bad_pod_runs(api: Api, cluster: RealCl
     channel.wait_for_state("1.0.0", "RolledOut")
     channel.configure_airlock(waves=[wave("all", tenant, soak="1h")])
     bad = channel.ship("2.0.0")
-    api.wait_for("StatefulSet", "db", lambda one: bad in json.dumps(one["spec"]) and one["status"]["updateRevision"] != one["status"]["currentRevision"],
-                 tenant.name)
+    api.wait_for("StatefulSet", "db", lambda one: (
+        bad in json.dumps(one["spec"]) and one["status"]["updateRevision"] != one["status"]["currentRevision"]), tenant.name)
     replace_pod("2.0.0")
 
     cluster.rempart("release", "abort", channel.release("2.0.0"))
-    held = api.wait_for("Release", channel.release("2.0.0"), lambda one: f"the rollback waits for pod {tenant.name}/db-0" in json.dumps(one["status"]),
-                        timeout=POD_TIMEOUT)
+    held = api.wait_for("Release", channel.release("2.0.0"),
+                        lambda one: f"the rollback waits for pod {tenant.name}/db-0" in json.dumps(one["status"]), timeout=POD_TIMEOUT)
     assert held["status"]["state"] == "GoingBack"
     replace_pod("1.0.0")
     channel.wait_for_state("2.0.0", "Aborted")

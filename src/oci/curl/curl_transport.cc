@@ -20,9 +20,10 @@ namespace {
 
 constexpr std::size_t kMaxHeaderBytes = 256 * 1024;
 constexpr std::size_t kMaxIdleSessions = 16;
-constexpr long kCurlBuffer = 128 * 1024;
+// A download is written straight into the upload's buffer, and only what exceeds that buffer is copied twice.
+constexpr long kDownloadBuffer = 64 * 1024, kUploadBuffer = 512 * 1024;
 // libcurl reads on for as long as the socket has data, so it is paused here until the reader has caught up.
-constexpr std::size_t kMaxUnread = 512 * 1024;
+constexpr std::size_t kMaxUnread = std::size_t{2} * CURL_MAX_WRITE_SIZE;
 constexpr long kStalledBytesPerSecond = 64;
 constexpr std::uint64_t kSlowestBytesPerSecond = 32 * 1024;  // on average over a transfer
 constexpr int kPollMs = 100;                                 // also how soon a stop is noticed
@@ -84,10 +85,14 @@ class CurlTransfer final : public Reader {
   }
 
   Result<std::size_t> Read(std::span<char> room) override {
-    if (auto waited = AwaitBytes(); !waited) return Fail(std::move(waited).error());
-    const std::size_t size = received_.copy(room.data(), room.size(), taken_);
-    taken_ += size;
-    return size;
+    filled_ = received_.copy(room.data(), room.size(), taken_);
+    taken_ += filled_;
+    if (filled_ > 0 || room.empty()) return filled_;
+    room_ = room;
+    Status waited = AwaitBytes();
+    room_ = {};
+    if (!waited) return Fail(std::move(waited).error());
+    return filled_;
   }
 
  private:
@@ -131,7 +136,7 @@ class CurlTransfer final : public Reader {
     set(CURLOPT_LOW_SPEED_TIME, silence + static_cast<long>(call.body_size / (10 * 1024 * 1024)));
     set(CURLOPT_LOW_SPEED_LIMIT, kStalledBytesPerSecond);
     set(CURLOPT_TIMEOUT, 4 * silence + static_cast<long>((call.max_bytes + call.body_size) / kSlowestBytesPerSecond));
-    set(CURLOPT_BUFFERSIZE, kCurlBuffer);
+    set(CURLOPT_BUFFERSIZE, kDownloadBuffer);
     set(CURLOPT_HEADERFUNCTION, OnHeader);
     set(CURLOPT_HEADERDATA, this);
     set(CURLOPT_WRITEFUNCTION, OnBody);
@@ -141,7 +146,7 @@ class CurlTransfer final : public Reader {
       upload_ = call.body;
       set(CURLOPT_UPLOAD, 1L);
       set(CURLOPT_CUSTOMREQUEST, call.method.c_str());
-      set(CURLOPT_UPLOAD_BUFFERSIZE, kCurlBuffer);
+      set(CURLOPT_UPLOAD_BUFFERSIZE, kUploadBuffer);
       set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(call.body_size));
       set(CURLOPT_READFUNCTION, OnUpload);
       set(CURLOPT_READDATA, this);
@@ -149,9 +154,10 @@ class CurlTransfer final : public Reader {
     return code == CURLE_OK ? Status() : Fail(Error::Internal(std::string("libcurl: ") + curl_easy_strerror(code)));
   }
 
+  bool HasBytes() const { return filled_ > 0 || !received_.empty(); }
+
   // An error is reported once the bytes before it are taken.
   Status AwaitBytes() {
-    if (taken_ < received_.size()) return {};
     received_.clear();
     taken_ = 0;
     if (std::exchange(paused_, false) && !result_) {
@@ -163,10 +169,10 @@ class CurlTransfer final : public Reader {
       int running = 0;
       if (curl_multi_perform(multi, &running) != CURLM_OK) result_ = CURLE_OUT_OF_MEMORY;
       if (const CURLMsg* done = curl_multi_info_read(multi, &running)) result_ = done->data.result;
-      if (!received_.empty()) return {};
+      if (HasBytes()) return {};
       if (!result_) curl_multi_poll(multi, nullptr, 0, kPollMs, nullptr);
     }
-    if (!received_.empty()) return {};
+    if (HasBytes()) return {};
     if (upload_error_) return Fail(*upload_error_);
     if (*result_ == CURLE_OK) return {};
     Error error =
@@ -194,9 +200,12 @@ class CurlTransfer final : public Reader {
 
   static std::size_t OnBody(char* data, std::size_t /*one*/, std::size_t size, void* user) {
     auto& self = *static_cast<CurlTransfer*>(user);
-    self.paused_ = self.received_.size() + size > kMaxUnread;
+    const std::size_t fits = self.room_.empty() ? 0 : std::min(size, self.room_.size() - self.filled_);
+    self.paused_ = !self.received_.empty() && self.received_.size() + size > kMaxUnread;
     if (self.paused_) return CURL_WRITEFUNC_PAUSE;
-    self.received_.append(data, size);
+    const std::string_view bytes(data, size);
+    if (fits > 0) self.filled_ += bytes.copy(&self.room_[self.filled_], fits);
+    self.received_.append(bytes.substr(fits));
     return size;
   }
 
@@ -220,7 +229,9 @@ class CurlTransfer final : public Reader {
   std::optional<Error> upload_error_;
   http::Headers headers_;
   std::size_t header_bytes_ = 0;
-  std::string received_;
+  std::span<char> room_;  // the reader's, during Read
+  std::size_t filled_ = 0;
+  std::string received_;  // what did not fit into room_
   std::size_t taken_ = 0;
 };
 

@@ -38,8 +38,8 @@ class Registries:
         self.run("cosign", "signing-config", "create", "--out", "signing.json")
         self.run("cosign", "trusted-root", "create", "--out", "root.json")
         self.supplier_key = self._folder / "cosign.pub"
-        self.pause_image = self._push_static(self._compile("pause", "-static"))
-        self.coredns_image = self._push_static(shell_path("node_tools_dir") / "bin/coredns")
+        self.pause_image = self.push_static(self._compile("pause", "-static"))
+        self.coredns_image = self.push_static(shell_path("node_tools_dir") / "bin/coredns")
 
     def docker_config(self, user: str) -> str:
         return json.dumps({"auths": {one.host: {"auth": basic_auth(user)} for one in (self.region, self.quarantine, self.supplier)}})
@@ -97,13 +97,11 @@ class Registries:
         shutil.copy(SOURCES / "use-key", root / "usr/bin")
         return self._push("acme/app:1", root, {"User": "65532:65532", "Entrypoint": ["app"], "Env": ["PATH=/usr/bin", "VERSION=1"]})
 
-    def push_program(self, program: Path) -> str:
-        """Pushes an image with /usr/bin/PROGRAM and its libraries."""
-        root = temp_dir("root")
-        run(ROOT / "hack/image-root", root, program)
-        return self._push(f"tools/{program.name}:1", root, {"Entrypoint": [program.name]})
-
-    def _push_static(self, program: Path) -> str:
+    def push_static(self, program: Path, *files: Path) -> str:
+        """Pushes an image with /PROGRAM, and these files at their own paths."""
         root = temp_dir("root")
         shutil.copy(program, root)
+        for file in files:
+            (root / file.parent.relative_to("/")).mkdir(parents=True, exist_ok=True)
+            shutil.copy(file, root / file.relative_to("/"))
         return self._push(f"system/{program.name}:1", root, {"User": "65532:65532", "Entrypoint": [f"/{program.name}"]})

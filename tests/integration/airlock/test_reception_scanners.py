@@ -105,7 +105,7 @@ def test_documented_commands_for_grype_give_a_report_without_a_gap(chain: Supply
     [commands] = [one for one in re.findall(r"```sh\n(.*?)```", (ROOT / "docs/airlock-evidence.md").read_text(), re.DOTALL) if "grype" in one]
     chain.run("scanner", "env", f"image={chain.quarantine.host}/sas/acme/piped@{digest}", f"PATH={scanner_program('grype').parent}:/usr/bin",
               f"GRYPE_DB_CACHE_DIR={write_database('grype', temp_dir() / 'database')}", "bash", "-ec", commands)
-    chain.attest("piped", digest, "vuln", (chain.folder / "report.json").read_text(), key="scanner")
+    chain.attest("piped", digest, "https://cosign.sigstore.dev/attestation/vuln/v1", (chain.folder / "report.json").read_text(), key="scanner")
     chain.wait_for("piped-2.0.0", "Evaluated", "Passed")
 
 
@@ -115,8 +115,9 @@ def vex_statements(cves: list[str], host: str, digest: str) -> list[Object]:
     location, package = urllib.parse.quote(f"{host}/acme/vexed", safe=""), "pkg:deb/debian/openssl"
     right = ["pkg:oci/vexed", f"pkg:oci/vexed@{escaped}", f"pkg:oci/vexed@{digest}", f"pkg:oci/vexed@{escaped}?repository_url={location}"]
     doubtful = [f"pkg:oci/vexed@{other}", f"pkg:oci/another@{escaped}", "pkg:oci/another", "pkg:oci/vexed?repository_url=docker.io/library/vexed",
-                f"pkg:oci/vexed@{escaped}?arch=arm64", f"pkg:oci/vexed@{escaped}?arch=amd64", "pkg:oci/vexed?tag=1.0.0", f"pkg:docker/acme/vexed@{escaped}",
-                f"{host}/acme/vexed@{digest}", f"elsewhere.example/acme/vexed@{digest}", "pkg:oci/vexed#part", "vexed"]
+                f"pkg:oci/vexed@{escaped}?arch=arm64", f"pkg:oci/vexed@{escaped}?arch=amd64", "pkg:oci/vexed?tag=1.0.0",
+                f"pkg:docker/acme/vexed@{escaped}", f"{host}/acme/vexed@{digest}", f"elsewhere.example/acme/vexed@{digest}", "pkg:oci/vexed#part",
+                "vexed"]
     packages = [package, f"{package}@{VULNERABLE}", f"{package}@{FIXED}", f"{package}@{VULNERABLE}?arch=all", f"{package}@{VULNERABLE}?arch=arm64",
                 f"{package}@{VULNERABLE}?distro=debian-11", f"pkg:deb/ubuntu/openssl@{VULNERABLE}", f"pkg:rpm/debian/openssl@{VULNERABLE}",
                 "pkg:deb/debian/curl", f"{package}@{VULNERABLE}#doc"]
@@ -134,7 +135,8 @@ def vex_statements(cves: list[str], host: str, digest: str) -> list[Object]:
 def kept_by(chain: SupplyChain, tool: str, database: Path, image: str, vex: Path) -> set[str]:
     environment = [f"{name}={value}" for name, value in {**OFFLINE, "TRIVY_CACHE_DIR": database, "GRYPE_DB_CACHE_DIR": database}.items()]
     words = ["image", "--scanners", "vuln", "--format", "json", image] if tool == "trivy" else ["-o", "json", f"registry:{image}"]
-    report = json.loads(chain.run("supplier", "env", *environment, "GRYPE_REGISTRY_INSECURE_USE_HTTP=true", scanner_program(tool), *words, "--vex", vex))
+    environment.append("GRYPE_REGISTRY_INSECURE_USE_HTTP=true")
+    report = json.loads(chain.run("supplier", "env", *environment, scanner_program(tool), *words, "--vex", vex))
     if tool == "trivy":
         return {one["VulnerabilityID"] for one in report["Results"][0]["Vulnerabilities"]}
     return {one["vulnerability"]["id"] for one in report["matches"]}

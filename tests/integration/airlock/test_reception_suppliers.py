@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 import yaml
-from local_sigstore import BUNDLE, ISSUER, Identity, Sigstore, attach
-from oci_push import Repository, simple_signing, statement
 from supply_chain import BUILDER, SupplyChain, has, signed
 
 from lib.api import Object
 from lib.registry import ReferrersRegistry
+from local_sigstore import BUNDLE, ISSUER, Identity, Sigstore, attach
+from oci_push import Repository, simple_signing, statement
 
 WORKFLOW = "https://ci.vendor.example/acme/web/release.yaml@refs/tags/v2.0.0"
 SOURCE = "https://git.vendor.example/acme/web"
@@ -21,6 +21,10 @@ PROVENANCE = "https://slsa.dev/provenance/v1"
 def provenance(source: str) -> Object:
     return {"buildDefinition": {"buildType": BUILDER, "externalParameters": {"workflow": {"repository": source}}},
             "runDetails": {"builder": {"id": f"{BUILDER}/builder@refs/tags/v1.9.0"}}}
+
+
+def report(chain: SupplyChain) -> str:
+    return chain.cluster.run("kubectl-rempart", "report", "--html", "-", "--language", "en", status=None).output
 
 
 def image_of(chain: SupplyChain, release: str) -> str:
@@ -46,11 +50,13 @@ def test_keyless_release_rolls_out_and_cosign_agrees(chain: SupplyChain, cleanup
                       f"{repository}@{digest}", f"{file}:{BUNDLE}")
 
     def cosign_verify(image: str, *words: str, fails: bool = False) -> None:
-        chain.run("approver", "cosign", *(words or ["verify"]), "--trusted-root", chain.write(sigstore.trusted_root()), "--certificate-identity", WORKFLOW,
-                  "--certificate-oidc-issuer", ISSUER, f"--new-bundle-format={form == 'bundle'}", f"{image}@{digest}", fails=fails)
+        chain.run("approver", "cosign", *(words or ["verify"]), "--trusted-root", chain.write(sigstore.trusted_root()),
+                  "--certificate-identity", WORKFLOW, "--certificate-oidc-issuer", ISSUER,
+                  f"--new-bundle-format={form == 'bundle'}", f"{image}@{digest}", fails=fails)
 
     def keyless(spec: Object) -> None:
-        identity = {"issuer": ISSUER, "subjectPattern": r"https://ci\.vendor\.example/acme/web/release\.yaml@refs/tags/.+", "sourceRepository": SOURCE}
+        identity = {"issuer": ISSUER, "subjectPattern": r"https://ci\.vendor\.example/acme/web/release\.yaml@refs/tags/.+",
+                    "sourceRepository": SOURCE}
         spec["source"]["registry"] = {"host": registry.host}
         spec["sigstore"] = {"trustedRoot": sigstore.trusted_root()}
         spec["signatures"] = [{"name": "vendor", "keyless": identity, "repositories": ["acme/**"]}]
@@ -154,7 +160,7 @@ def test_unsigned_supplier_needs_approvers_to_say_so(chain: SupplyChain) -> None
     chain.wait_for_image("bare", digest)
     chain.api.wait_for_condition("Release", "bare-2.0.0", "Verified", status="False", reason="Unsigned")
     has(chain.release("describe", "bare-2.0.0"), "the supplier does not sign these images")
-    has(chain.cluster.run("kubectl-rempart", "report", "france", "-o", "json", check=False).output, "unsigned")
+    has(report(chain), "Unsigned: the supplier")
 
     # Without the entry, the next one stays out.
     del airlock["spec"]["signatures"][1]
@@ -163,7 +169,7 @@ def test_unsigned_supplier_needs_approvers_to_say_so(chain: SupplyChain) -> None
     chain.tag("bare", chain.push("bare"), "2.1.0")
     chain.wait_for("bare-2.1.0", "Evaluated", "NotSigned")
     chain.wait_for("bare-2.0.0", "Verified", "KeyRemoved", "not signed")
-    has(chain.cluster.run("kubectl-rempart", "report", "france", check=False).output, "Unsigned: the supplier does not sign it")
+    has(report(chain), "Unsigned: the supplier does not sign it")
     has(chain.approve("bare-2.1.0", "--unsigned", by=["anne"], fails=True), "cannot be approved")
 
 
@@ -230,7 +236,8 @@ def test_release_create_resolves_tags(chain: SupplyChain) -> None:
     has(create("2.0.0", "other/manual:stable", fails=True), "no Airlock lists")
     has(create("two", "acme/manual:stable", fails=True), "VERSION")
     printed = yaml.safe_load(create("2.0.0", "acme/manual:stable", "--dry-run"))
-    assert printed["spec"] == {"airlock": "manual", "channel": "manual", "version": "2.0.0", "images": [{"name": "app", "ref": f"acme/manual@{digest}"}]}
+    assert printed["spec"] == {"airlock": "manual", "channel": "manual", "version": "2.0.0",
+                               "images": [{"name": "app", "ref": f"acme/manual@{digest}"}]}
     offline = yaml.safe_load(create("2.0.0", f"app={chain.supplier.host}/acme/manual:stable", "--offline", "--airlock", "manual"))
     assert offline == printed
     assert not chain.api.find("Release", "manual-2.0.0")

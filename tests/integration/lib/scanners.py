@@ -56,7 +56,8 @@ def _write_grype_database(folder: Path, cves: Sequence[str], built: datetime.dat
     source = folder / "vulnerability.db"
     with contextlib.closing(sqlite3.connect(source)) as db, db:
         db.executescript("""
-            create table db_metadata (build_timestamp datetime not null, model integer not null, revision integer not null, addition integer not null);
+            create table db_metadata (build_timestamp datetime not null, model integer not null, revision integer not null,
+                                      addition integer not null);
             create table blobs (id integer primary key, value text not null);
             create table providers (id text primary key);
             create table packages (id integer primary key, ecosystem text, name text);

@@ -52,6 +52,7 @@ class FollowersTest : public ::testing::Test {
         R"({"metadata":{"namespace":"acme","name":"a","uid":"a","resourceVersion":"1","labels":{"rempart.dev/workload":"web"}},
       "spec":{"nodeName":"node","containers":[{"name":"web"},{"name":"sidecar","image":"log:1"}]}})");
     pod["spec"]["containers"][0]["image"] = child_.containers[0].image;
+    pod["spec"]["restartPolicy"] = child_.kind == api::ChildKind::kCronJob ? "Never" : "Always";
     pod["status"] = Json::parse(status);
     caches_.pods.Put(*api::DecodePod(*kube::ParseOnThread(pod.dump())));
     child_.ready = 0;
@@ -145,6 +146,13 @@ TEST_F(FollowersTest, OnlyAPodsOwnFailureCounts) {
   EXPECT_EQ(failure(R"("reason":"Evicted","message":"Pod was rejected: The node had condition: [DiskPressure].")"), "");
   EXPECT_EQ(failure(R"("reason":"Terminated",)" + ended("web", "Error")), "") << "the node shuts down";
   EXPECT_EQ(failure(R"("conditions":[{"type":"DisruptionTarget","status":"True"}],)" + ended("web", "Error")), "");
+}
+
+TEST_F(FollowersTest, AnEvictedPodThatExitsWithZeroHasFailed) {
+  PutPod(R"({"phase":"Succeeded"})");
+  EXPECT_EQ(caches_.pods.Get({"acme", "a"})->failure.get(), "Evicted");
+  PutPod(R"({"phase":"Succeeded","conditions":[{"type":"DisruptionTarget","status":"True"}]})");
+  EXPECT_EQ(caches_.pods.Get({"acme", "a"})->failure.get(), "");
 }
 
 TEST_F(FollowersTest, ACronJobFailsUnlessAJobSucceedsInTimeOrItFailedBefore) {

@@ -200,5 +200,11 @@ TEST(ReportFindings, NameExemptNamespacesAndThePlatform) {
     EXPECT_THAT(Html(facts), HasSubstr(part));
 }
 
+TEST(ReportFindings, NameRepositoriesThatAreAcceptedUnsigned) {
+  checks::Facts facts = Patched("{}");
+  facts.airlocks.at(0).unsigned_repositories = {"acme/db"};
+  EXPECT_THAT(Html(facts), HasSubstr("Repositories that an Airlock accepts without a signature: acme/db."));
+}
+
 }  // namespace
 }  // namespace rempart::cli::findings_test

@@ -54,7 +54,8 @@ class TagCache {
   void Put(const Key& key, const Manifest& manifest) {
     const std::scoped_lock lock(mutex_);
     // Replaced manifests still count, so that the cache also drops tags which are no longer read.
-    if ((added_ += manifest.bytes.size() + kEntryBytes) > kMaxBytes) {
+    added_ += manifest.bytes.size() + kEntryBytes;
+    if (added_ > kMaxBytes) {
       manifests_.clear();
       added_ = manifest.bytes.size();
     }

@@ -48,7 +48,7 @@ def test_cronjob_finds_a_vulnerability_offline(cluster: RealCluster, registries:
         api.wait_for_condition("Release", release, "Verified", timeout=POD_TIMEOUT)
 
         cluster.kubectl("create", "job", tool, "--from=cronjob/rempart-scanner", "-n", NAMESPACE)
-        cleanup.callback(cluster.kubectl, "delete", "job", tool, "-n", NAMESPACE, "--cascade=foreground")
+        cleanup.callback(cluster.kubectl, "delete", "job", tool, "-n", NAMESPACE, "--cascade=foreground", "--ignore-not-found")
         api.wait_for("Job", tool, lambda job: job["status"].get("conditions"), NAMESPACE, timeout=POD_TIMEOUT)
         assert "scanned and attested" in cluster.kubectl("logs", f"job/{tool}", "-n", NAMESPACE, "--all-containers").stdout
 

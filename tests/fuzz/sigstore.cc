@@ -6,12 +6,13 @@
 #include "src/crypto/dsse.h"
 #include "src/sigstore/verify.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/support/checkout.h"
 
 int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rempart;
   using namespace rempart::sigstore;
   static const auto root = TrustedRoot::FromJson(
-      ReadFile(REMPART_SOURCE_DIR "/tests/fuzz/corpus/sigstore/keyless.root.json", 100'000).value_or(""));
+      ReadFile(SourceDir() + "/tests/fuzz/corpus/sigstore/keyless.root.json", 100'000).value_or(""));
   fuzz::Must(root.has_value(), "the seeds' trusted root can be read");
   const std::string_view text = fuzz::Text(data, size);
   (void)TrustedRoot::FromJson(text);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 #include <mutex>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "operator/airlock/release/image_signature.h"

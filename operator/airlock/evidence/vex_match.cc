@@ -140,7 +140,7 @@ VexMatch MatchProduct(const VexProduct& product, const Finding& finding, const V
   // The subcomponents of the package itself are not known, so a statement about some of them may be about this finding.
   if (parts.level != MatchLevel::kCertain)
     package = Weaker(package, {MatchLevel::kPossible, "it is only for some subcomponents of the package"});
-  const VexMatch best = Stronger(Weaker(container, parts), package);
+  VexMatch best = Stronger(Weaker(container, parts), package);
   if (best.level != MatchLevel::kOtherProduct) return best;
   return {MatchLevel::kOtherProduct,
           "it is for another product" + (product.ids.empty() ? "" : ", " + product.ids.front())};

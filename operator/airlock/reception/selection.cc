@@ -86,6 +86,7 @@ State StateOf(const api::Release& release) { return airlock::ParseState(release.
 std::vector<OfferedVersion> CommonVersions(const api::SourceChannel& channel,
                                            const std::vector<std::vector<std::string>>& tags) {
   std::vector<TagsByVersion> by_image;
+  by_image.reserve(tags.size());
   for (std::size_t i = 0; i < tags.size(); ++i) by_image.push_back(ReadTags(channel.images.at(i), tags[i]));
   std::vector<OfferedVersion> versions;
   if (by_image.empty()) return versions;

@@ -58,7 +58,7 @@ $(public_key "$state/vendor.key" | sed 's/^/  /')
   waves: [{name: all, selector: {}}]
 Y
 kubectl patch airlock supplier --type=merge -p "$(jq -n --arg root "$(sigstore root)" --arg workflow "${workflow//./\\.}" '{spec: {
-  sigstore: {trustedRoot: $root}, signatures: [{name: vendor-ci, repositories: ["acme/api"],
+  sigstore: {trustedRoot: $root}, signatures: [{name: "vendor-ci", repositories: ["acme/api"],
     keyless: {issuer: "https://ci.vendor.example", subjectPattern: ($workflow + "/.+")}}]}}')" >/dev/null
 kubectl apply -f - >/dev/null <<Y
 apiVersion: rempart.dev/v1alpha1

@@ -201,6 +201,10 @@ NODE_TOOLS='kubernetes-node=1.34.3 coredns=1.8.4'
 NETWORK_POLICIES_MODULE=$ROOT/tests/e2e/network-policies
 node_tools_dir() { say "$CACHE/conda/node-tools-$(cat - "$NETWORK_POLICIES_MODULE/go.mod" <<<"$NODE_TOOLS" | cksum | cut -d' ' -f1)"; }
 
+# flux_dir: where flux-sync is, which applies a folder with Flux's own libraries
+FLUX_MODULE=$ROOT/tests/integration/flux-sync
+flux_dir() { say "$CACHE/tools/flux-$(cat "$FLUX_MODULE"/{go.mod,main.go} | cksum | cut -d' ' -f1)"; }
+
 # pod_security_fixtures: where the pods are that Pod Security admission's own tests hold to the level restricted, in its
 # newest version: pass/*.yaml and fail/*.yaml, as hack/bootstrap takes them from the module that hack/control-plane pins
 pod_security_fixtures() { say "$(tools_dir)/pod-security-restricted"; }

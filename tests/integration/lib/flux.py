@@ -1,0 +1,23 @@
+"""A folder that Flux's own libraries apply, prune and wait for, as kustomize-controller does."""
+import json
+
+from lib.api import Manifest, Object, load
+from lib.cluster import ClusterClient
+from lib.paths import optional_tool, temp_dir
+
+
+class GitFolder:
+    def __init__(self, cluster: ClusterClient, kustomization: Object | None = None) -> None:
+        self._cluster, self._folder, self._kustomization = cluster, temp_dir("git"), temp_dir("flux") / "kustomization.yaml"
+        self._kustomization.write_text(json.dumps(kustomization or {
+            "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization", "metadata": {"name": "sync", "namespace": "flux-system"},
+            "spec": {"prune": True}}))
+
+    def commit(self, *manifests: Manifest) -> None:
+        """Replaces the folder's content."""
+        (self._folder / "all.yaml").write_text("\n---\n".join(json.dumps(one) for one in load(*manifests)))
+
+    def sync(self) -> dict[str, str]:
+        """Returns what happened to each object: {"Deployment/acme/shop": "unchanged"}."""
+        output = self._cluster.run(optional_tool("flux", "flux-sync"), self._folder, self._kustomization).stdout
+        return dict(line.split(" ", 1) for line in output.splitlines() if line)

@@ -17,7 +17,8 @@ std::string DescribeForApprover(const Request& request, WallTime now) {
   std::string text = fmt::format(
       "Support access to the namespace {}\n  Person:   {}\n  Reason:   {}\n  Country:  {}\n  Level:    {}\n"
       "  Until:    {} (in {})\n"
-      "This person can read all pods of the namespace, with their environment variables, and its events and logs.\n",
+      "This person can read all pods and workloads of the namespace, with their environment variables, and its events "
+      "and logs.\n",
       Shown(request.key.ns), Shown(request.person), Printable(request.reason, 8192),
       request.country.empty() ? "not declared" : Shown(request.country) + " (declared, not verified)", request.level,
       FormatTime(request.until), FormatDuration(std::chrono::floor<std::chrono::seconds>(request.until - now)));
@@ -86,6 +87,12 @@ Status CheckLevelHolds(kube::Api& api, const Request& request) {
 Status CreateMissing(kube::Api& api, const Request& request, const std::vector<GrantObject>& missing) {
   for (const GrantObject& object : missing) {
     auto created = JsonOfReply(api.Create(object.resource, object.key.ns, object.manifest.dump(), {}));
+    // RBAC lets nobody grant more than they have.
+    if (!created && created.error().kind == ErrorKind::kDenied && !object.basic_rules.is_null()) {
+      Json basic = object.manifest;
+      basic["rules"] = object.basic_rules;
+      created = JsonOfReply(api.Create(object.resource, object.key.ns, basic.dump(), {}));
+    }
     // Another approver may be running the same command.
     if (!created && created.error().kind == ErrorKind::kConflict)
       created = JsonOfReply(api.Get(object.resource, object.key, {}));

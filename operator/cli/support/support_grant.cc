@@ -24,6 +24,16 @@ Json RulesOfLevel(const std::string& level) {
   return rules;
 }
 
+// `kubectl logs deploy/NAME` reads the workload's selector. Its template shows no more than its pods do.
+Json WorkloadRules() {
+  return Json::array({{{"apiGroups", Json::array({"apps"})},
+                       {"resources", Json::array({"deployments", "statefulsets", "daemonsets", "replicasets"})},
+                       {"verbs", Json::array({"get", "list"})}},
+                      {{"apiGroups", Json::array({"batch"})},
+                       {"resources", Json::array({"jobs"})},
+                       {"verbs", Json::array({"get", "list"})}}});
+}
+
 GrantObject OwnedObject(const Request& request, const kube::Resource& resource, const std::string& name, Json fields) {
   const Json owner = {{"apiVersion", api::kSupportAccesses.ApiVersion()},
                       {"kind", api::kSupportAccesses.kind},
@@ -37,6 +47,14 @@ GrantObject OwnedObject(const Request& request, const kube::Resource& resource, 
   meta["labels"][api::kSupportAccessLabel] = api::SupportId(request.uid);
   meta["ownerReferences"] = Json::array({owner});
   return {resource, {request.key.ns, name}, std::move(fields)};
+}
+
+GrantObject OwnedRole(const Request& request, const std::string& name, const Json& basic, const Json& more) {
+  Json rules = basic;
+  rules.insert(rules.end(), more.begin(), more.end());
+  GrantObject role = OwnedObject(request, kRoles, name, {{"rules", std::move(rules)}});
+  role.basic_rules = basic;
+  return role;
 }
 
 GrantObject OwnedBinding(const Request& request, const std::string& name, const Json& subject) {
@@ -81,12 +99,14 @@ std::vector<GrantObject> GrantObjects(const Request& request, const std::string&
   const Json annotations = {
       {api::kSupportPerson, request.person}, {api::kSupportLevel, request.level}, {api::kSupportApprovedBy, approver}};
   Json token_rule = CoreRule({"serviceaccounts/token"}, {"create"});
+  Json end_rule = CoreRule({"serviceaccounts"}, {"delete"});  // so the person can end the access
   token_rule["resourceNames"] = Json::array({name});
+  end_rule["resourceNames"] = Json::array({name});
   return {
       OwnedObject(request, api::kSupportAccounts, name,
                   {{"metadata", {{"annotations", annotations}}}, {"automountServiceAccountToken", false}}),
-      OwnedObject(request, kRoles, name, {{"rules", RulesOfLevel(request.level)}}),
-      OwnedObject(request, kRoles, token_name, {{"rules", Json::array({token_rule})}}),
+      OwnedRole(request, name, RulesOfLevel(request.level), WorkloadRules()),
+      OwnedRole(request, token_name, Json::array({token_rule}), Json::array({end_rule})),
       OwnedBinding(request, name, {{"kind", "ServiceAccount"}, {"name", name}, {"namespace", request.key.ns}}),
       OwnedBinding(request, token_name, {{"apiGroup", kRoles.group}, {"kind", "User"}, {"name", request.person}}),
   };
@@ -96,8 +116,10 @@ bool IsSameGrant(const GrantObject& wanted, const Json& stored) {
   const auto same = [&](std::initializer_list<const char*> path) {
     return ValueAt(wanted.manifest, path) == ValueAt(stored, path);
   };
-  return same({"rules"}) && same({"roleRef"}) && same({"subjects"}) && same({"metadata", "ownerReferences"}) &&
-         same({"metadata", "deletionTimestamp"}) && same({"metadata", "annotations", api::kSupportPerson}) &&
+  const bool is_basic = !wanted.basic_rules.is_null() && wanted.basic_rules == ValueAt(stored, {"rules"});
+  return (same({"rules"}) || is_basic) && same({"roleRef"}) && same({"subjects"}) &&
+         same({"metadata", "ownerReferences"}) && same({"metadata", "deletionTimestamp"}) &&
+         same({"metadata", "annotations", api::kSupportPerson}) &&
          same({"metadata", "annotations", api::kSupportLevel});
 }
 

@@ -50,6 +50,7 @@ struct GrantObject {
   kube::Resource resource;
   kube::ObjectKey key;
   Json manifest;
+  Json basic_rules{};  // of a Role: those that earlier plugins granted, and that suffice without the conveniences
 };
 // In the order of creation: the account first, and last the binding without which the person gets no token.
 std::vector<GrantObject> GrantObjects(const Request& request, const std::string& approver);

@@ -71,6 +71,15 @@ CommandResult RestartPods(kube::Api& api, const Request& request, WallTime acces
   return result;
 }
 
+// Support staff may delete only their account. Its tokens end with it, and the roles then grant nothing.
+CommandResult EndOwnAccess(kube::Api& api, const Request& request) {
+  const auto deleted = api.Delete(api::kSupportAccounts, {request.key.ns, AccountName(request)}, "{}", {});
+  if (!deleted && deleted.error().kind != ErrorKind::kNotFound)
+    return CallFailed(Error(deleted.error()).While("access may still work, so ask an approver to revoke it"));
+  return {fmt::format("Ended your access {}. Close the sessions that are still open (exec, logs -f).\n",
+                      Shown(request.key.ToString()))};
+}
+
 }  // namespace
 
 CommandResult Revoke(const SupportArguments& arguments, const Request& request, const Caller& caller,
@@ -80,8 +89,11 @@ CommandResult Revoke(const SupportArguments& arguments, const Request& request, 
   const bool repeated = request.revoked_by && no_account;
   // Marked first, so that an approval under way rolls back. Access ends even if marking fails.
   const Status marked = repeated ? Status() : MarkRevoked(deps.api, request, caller);
-  if (const Status deleted = DeleteGrant(deps.api, request); !deleted)
+  if (const Status deleted = DeleteGrant(deps.api, request); !deleted) {
+    if (caller.name == request.person && deleted.error().kind == ErrorKind::kDenied && !arguments.restart_pods)
+      return EndOwnAccess(deps.api, request);
     return CallFailed(Error(deleted.error()).While("access may still work, so run the command again"));
+  }
 
   CommandResult result;
   if (arguments.restart_pods) {

@@ -194,3 +194,13 @@ def test_access_log_recognizes_the_commands(cluster: Cluster, tenant: Tenant, wo
     for wanted in ({"action": "grant-created", "user": "alice"}, {"action": "token", "user": "sam", "coverage": "grant"},
                    {"action": "logs", "person": "sam", "coverage": "grant"}, {"action": "grant-deleted", "user": "alice"}):
         assert any(wanted.items() <= entry.items() for entry in json.loads(result.stdout)["entries"]), f"no entry has {wanted}: {result.stdout}"
+
+
+def test_staff_read_the_logs_of_a_deployment_and_end_their_own_access(tenant: Tenant) -> None:
+    client = tenant.grant("look")
+    client.kubectl("logs", "deploy/web")
+    assert client.api.send("PATCH", tenant.api.path("Deployment", "web", tenant.namespace), {"spec": {"replicas": 0}}).status == 403
+    assert tenant.users["sam"].api.send("DELETE", tenant.api.path("ServiceAccount", "default", tenant.namespace)).status == 403
+    assert "Ended your access" in tenant.support("sam", "revoke t42")
+    tenant.wait_for_lockout(client)
+    tenant.support("sam", "kubeconfig t42", 1)

@@ -38,9 +38,18 @@ TEST(SupportGrant, ObjectsAreNamedByTheEndAndOwnedByTheRequest) {
 TEST(SupportGrant, LevelsGrantExactlyWhatTheManualSays) {
   Json rules = R"([{"apiGroups": [""], "resources": ["pods", "events"], "verbs": ["get", "list"]},
                    {"apiGroups": [""], "resources": ["pods/log"], "verbs": ["get"]}])"_json;
-  EXPECT_EQ(GrantObjects(Ticket("Look"), "tina")[1].manifest["rules"], rules);
+  const Json workloads = R"([
+      {"apiGroups": ["apps"], "resources": ["deployments", "statefulsets", "daemonsets", "replicasets"],
+       "verbs": ["get", "list"]},
+      {"apiGroups": ["batch"], "resources": ["jobs"], "verbs": ["get", "list"]}])"_json;
+  const auto expect_rules = [&](const char* level, Json all) {
+    EXPECT_EQ(GrantObjects(Ticket(level), "tina")[1].basic_rules, all);
+    all.insert(all.end(), workloads.begin(), workloads.end());
+    EXPECT_EQ(GrantObjects(Ticket(level), "tina")[1].manifest["rules"], all);
+  };
+  expect_rules("Look", rules);
   rules.push_back(R"({"apiGroups": [""], "resources": ["pods/exec"], "verbs": ["get", "create"]})"_json);
-  EXPECT_EQ(GrantObjects(Ticket("Exec"), "tina")[1].manifest["rules"], rules);
+  expect_rules("Exec", rules);
 }
 
 TEST(SupportGrant, OnlyThePersonGetsTokensOfOnlyThatAccount) {

@@ -162,6 +162,8 @@ Error ErrorFromStatus(int http_status, const http::Headers& headers, std::string
     const std::string causes = Causes(*details, message);
     if (!causes.empty()) error.message += " (" + causes + ")";
   }
+  // The admission plugin OwnerReferencesPermissionEnforcement learns of a new CRD only within 30 seconds.
+  if (http_status == 403 && message.contains("cannot find RESTMapping")) error.kind = ErrorKind::kTransient;
   error.retry_after = RetryAfter(headers, details, now);
   return error;
 }

@@ -63,6 +63,11 @@ TEST(ErrorFromStatus, KeepsTheEndOfALongCause) {
 }
 
 // An admission policy's message is for whoever asked, to the last word: which rules there are stands in all of it.
+TEST(ErrorFromStatus, AnOwnerOfANewKindIsWorthARetry) {
+  EXPECT_EQ(From(403, R"({"kind":"Status","message":"forbidden: cannot find RESTMapping for APIVersion a/v1"})").kind,
+            ErrorKind::kTransient);
+}
+
 TEST(ErrorFromStatus, ARefusalIsToldWhole) {
   const auto refused = [](std::size_t length) {
     const std::string why = "denied request: " + std::string(length, 'x') + " RP-704";

@@ -100,6 +100,10 @@ int main(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
+    // `key disable NAME --version 2` must not succeed and do nothing.
+    if (error.get_name() == "CallForVersion" && !app.get_subcommands().empty() &&
+        std::string_view(argv[argc - 1]) != "--version")
+      return Print(Unusable("--version prints the plugin's version, and takes no value: see the command's --help"));
     if (const auto unknown = error.get_exit_code() == 0 ? std::nullopt : UnknownCommand(app)) return Print(*unknown);
     return app.exit(error) == 0 ? 0 : 2;
   }

@@ -15,8 +15,11 @@ STRINGS = {"type": "object", "additionalProperties": {"type": "string"}}
 # What takes the place of a type that OpenAPI describes by alternatives, or that a CRD has a special word for.
 REPLACED = {
     "io.k8s.apimachinery.pkg.api.resource.Quantity": {
-        "anyOf": [{"type": "integer"}, {"type": "string"}],
-        "x-kubernetes-int-or-string": True,
+        # int-or-string would deny `cpu: 0.5`, and a CRD has no word for number-or-string. So it has no type, and these
+        # bounds, which no object, list or Boolean meets.
+        "x-kubernetes-preserve-unknown-fields": True,
+        "allOf": [{"minProperties": 1, "minItems": 1}, {"maxProperties": 0, "maxItems": 0}],
+        "not": {"enum": [True, False]},
         # A sign, digits with or without a fraction, and a binary, decimal or exponent suffix.
         "pattern": r"^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$",
     },

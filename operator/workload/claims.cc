@@ -16,10 +16,6 @@
 namespace rempart::workload {
 namespace {
 
-std::string StorageOf(const Json& claim) {
-  return MemberText(FindNonNull(FindNonNull(FindNonNull(claim, "spec"), "resources"), "requests"), "storage");
-}
-
 std::string NameOf(const Json& object) { return MemberText(FindNonNull(object, "metadata"), "name"); }
 
 // Returns the ordinal after "data-db-", or -1 for another name.
@@ -29,6 +25,11 @@ std::int64_t NumberOf(const std::string& claim, const std::string& prefix) {
 }
 
 }  // namespace
+
+std::string StorageOf(const Json& claim) {
+  const Json& size = ValueAt(claim, {"spec", "resources", "requests", "storage"});
+  return size.is_number() ? size.dump() : TextOrEmpty(size);
+}
 
 double ReadQuantity(const std::string& text) {
   constexpr std::array<std::pair<std::string_view, double>, 15> kSuffixes = {{{"", 1},

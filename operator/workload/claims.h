@@ -31,6 +31,9 @@ std::string DescribeSmallClaims(const std::string& ns, const std::vector<SmallCl
 // Returns the command that expands the claims to one size: "kubectl patch persistentvolumeclaim …".
 std::string EnlargeCommand(const std::string& ns, const std::string& names, const std::string& size);
 
+// Returns the size that a claim or a claim template requests; "" for none.
+std::string StorageOf(const Json& claim);
+
 // Parses a quantity as apimachinery does: "1.5Gi", "20G", "1e3". Returns 0 if it is invalid.
 double ReadQuantity(const std::string& text);
 

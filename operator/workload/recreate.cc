@@ -24,8 +24,7 @@ std::map<std::string, std::string> SizesOf(const Json* spec) {
   const Json* templates = FindNonNull(spec, "volumeClaimTemplates");
   if (!templates || !templates->is_array()) return sizes;
   for (const Json& one : *templates) {
-    const Json* requests = FindNonNull(FindNonNull(FindNonNull(one, "spec"), "resources"), "requests");
-    sizes[MemberText(FindNonNull(one, "metadata"), "name")] = MemberText(requests, "storage");
+    sizes[MemberText(FindNonNull(one, "metadata"), "name")] = StorageOf(one);
   }
   return sizes;
 }

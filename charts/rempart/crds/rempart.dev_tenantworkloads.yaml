@@ -927,20 +927,32 @@ spec:
                               properties:
                                 limits:
                                   additionalProperties:
-                                    anyOf:
-                                    - type: integer
-                                    - type: string
+                                    allOf:
+                                    - minItems: 1
+                                      minProperties: 1
+                                    - maxItems: 0
+                                      maxProperties: 0
+                                    not:
+                                      enum:
+                                      - true
+                                      - false
                                     pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                    x-kubernetes-int-or-string: true
+                                    x-kubernetes-preserve-unknown-fields: true
                                   description: Limits describes the maximum amount of compute resources allowed.
                                   type: object
                                 requests:
                                   additionalProperties:
-                                    anyOf:
-                                    - type: integer
-                                    - type: string
+                                    allOf:
+                                    - minItems: 1
+                                      minProperties: 1
+                                    - maxItems: 0
+                                      maxProperties: 0
+                                    not:
+                                      enum:
+                                      - true
+                                      - false
                                     pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                    x-kubernetes-int-or-string: true
+                                    x-kubernetes-preserve-unknown-fields: true
                                   description: Requests describes the minimum amount of compute resources required.
                                   type: object
                               type: object
@@ -1697,12 +1709,18 @@ spec:
                                             description: 'Container name: required for volumes, optional for env vars'
                                             type: string
                                           divisor:
-                                            anyOf:
-                                            - type: integer
-                                            - type: string
+                                            allOf:
+                                            - minItems: 1
+                                              minProperties: 1
+                                            - maxItems: 0
+                                              maxProperties: 0
                                             description: Specifies the output format of the exposed resources, defaults to "1"
+                                            not:
+                                              enum:
+                                              - true
+                                              - false
                                             pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                            x-kubernetes-int-or-string: true
+                                            x-kubernetes-preserve-unknown-fields: true
                                           resource:
                                             description: 'Required: resource to select'
                                             type: string
@@ -2300,20 +2318,32 @@ spec:
                                   x-kubernetes-list-type: map
                                 limits:
                                   additionalProperties:
-                                    anyOf:
-                                    - type: integer
-                                    - type: string
+                                    allOf:
+                                    - minItems: 1
+                                      minProperties: 1
+                                    - maxItems: 0
+                                      maxProperties: 0
+                                    not:
+                                      enum:
+                                      - true
+                                      - false
                                     pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                    x-kubernetes-int-or-string: true
+                                    x-kubernetes-preserve-unknown-fields: true
                                   description: Limits describes the maximum amount of compute resources allowed.
                                   type: object
                                 requests:
                                   additionalProperties:
-                                    anyOf:
-                                    - type: integer
-                                    - type: string
+                                    allOf:
+                                    - minItems: 1
+                                      minProperties: 1
+                                    - maxItems: 0
+                                      maxProperties: 0
+                                    not:
+                                      enum:
+                                      - true
+                                      - false
                                     pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                    x-kubernetes-int-or-string: true
+                                    x-kubernetes-preserve-unknown-fields: true
                                   description: Requests describes the minimum amount of compute resources required.
                                   type: object
                               type: object
@@ -2834,12 +2864,18 @@ spec:
                                             description: 'Container name: required for volumes, optional for env vars'
                                             type: string
                                           divisor:
-                                            anyOf:
-                                            - type: integer
-                                            - type: string
+                                            allOf:
+                                            - minItems: 1
+                                              minProperties: 1
+                                            - maxItems: 0
+                                              maxProperties: 0
                                             description: Specifies the output format of the exposed resources, defaults to "1"
+                                            not:
+                                              enum:
+                                              - true
+                                              - false
                                             pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                            x-kubernetes-int-or-string: true
+                                            x-kubernetes-preserve-unknown-fields: true
                                           resource:
                                             description: 'Required: resource to select'
                                             type: string
@@ -3437,20 +3473,32 @@ spec:
                                   x-kubernetes-list-type: map
                                 limits:
                                   additionalProperties:
-                                    anyOf:
-                                    - type: integer
-                                    - type: string
+                                    allOf:
+                                    - minItems: 1
+                                      minProperties: 1
+                                    - maxItems: 0
+                                      maxProperties: 0
+                                    not:
+                                      enum:
+                                      - true
+                                      - false
                                     pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                    x-kubernetes-int-or-string: true
+                                    x-kubernetes-preserve-unknown-fields: true
                                   description: Limits describes the maximum amount of compute resources allowed.
                                   type: object
                                 requests:
                                   additionalProperties:
-                                    anyOf:
-                                    - type: integer
-                                    - type: string
+                                    allOf:
+                                    - minItems: 1
+                                      minProperties: 1
+                                    - maxItems: 0
+                                      maxProperties: 0
+                                    not:
+                                      enum:
+                                      - true
+                                      - false
                                     pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                    x-kubernetes-int-or-string: true
+                                    x-kubernetes-preserve-unknown-fields: true
                                   description: Requests describes the minimum amount of compute resources required.
                                   type: object
                               type: object
@@ -3808,11 +3856,17 @@ spec:
                         type: object
                       overhead:
                         additionalProperties:
-                          anyOf:
-                          - type: integer
-                          - type: string
+                          allOf:
+                          - minItems: 1
+                            minProperties: 1
+                          - maxItems: 0
+                            maxProperties: 0
+                          not:
+                            enum:
+                            - true
+                            - false
                           pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                          x-kubernetes-int-or-string: true
+                          x-kubernetes-preserve-unknown-fields: true
                         description: Overhead represents the resource overhead associated with running a pod for a given RuntimeClass.
                         type: object
                       preemptionPolicy:
@@ -3885,20 +3939,32 @@ spec:
                             x-kubernetes-list-type: map
                           limits:
                             additionalProperties:
-                              anyOf:
-                              - type: integer
-                              - type: string
+                              allOf:
+                              - minItems: 1
+                                minProperties: 1
+                              - maxItems: 0
+                                maxProperties: 0
+                              not:
+                                enum:
+                                - true
+                                - false
                               pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                              x-kubernetes-int-or-string: true
+                              x-kubernetes-preserve-unknown-fields: true
                             description: Limits describes the maximum amount of compute resources allowed.
                             type: object
                           requests:
                             additionalProperties:
-                              anyOf:
-                              - type: integer
-                              - type: string
+                              allOf:
+                              - minItems: 1
+                                minProperties: 1
+                              - maxItems: 0
+                                maxProperties: 0
+                              not:
+                                enum:
+                                - true
+                                - false
                               pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                              x-kubernetes-int-or-string: true
+                              x-kubernetes-preserve-unknown-fields: true
                             description: Requests describes the minimum amount of compute resources required.
                             type: object
                         type: object
@@ -4424,12 +4490,18 @@ spec:
                                             description: 'Container name: required for volumes, optional for env vars'
                                             type: string
                                           divisor:
-                                            anyOf:
-                                            - type: integer
-                                            - type: string
+                                            allOf:
+                                            - minItems: 1
+                                              minProperties: 1
+                                            - maxItems: 0
+                                              maxProperties: 0
                                             description: Specifies the output format of the exposed resources, defaults to "1"
+                                            not:
+                                              enum:
+                                              - true
+                                              - false
                                             pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                            x-kubernetes-int-or-string: true
+                                            x-kubernetes-preserve-unknown-fields: true
                                           resource:
                                             description: 'Required: resource to select'
                                             type: string
@@ -4450,12 +4522,18 @@ spec:
                                   description: medium represents what type of storage medium should back this directory.
                                   type: string
                                 sizeLimit:
-                                  anyOf:
-                                  - type: integer
-                                  - type: string
+                                  allOf:
+                                  - minItems: 1
+                                    minProperties: 1
+                                  - maxItems: 0
+                                    maxProperties: 0
                                   description: sizeLimit is the total amount of local storage required for this EmptyDir volume.
+                                  not:
+                                    enum:
+                                    - true
+                                    - false
                                   pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                  x-kubernetes-int-or-string: true
+                                  x-kubernetes-preserve-unknown-fields: true
                               type: object
                             ephemeral:
                               description: ephemeral represents a volume that is handled by a cluster storage driver.
@@ -4532,20 +4610,32 @@ spec:
                                           properties:
                                             limits:
                                               additionalProperties:
-                                                anyOf:
-                                                - type: integer
-                                                - type: string
+                                                allOf:
+                                                - minItems: 1
+                                                  minProperties: 1
+                                                - maxItems: 0
+                                                  maxProperties: 0
+                                                not:
+                                                  enum:
+                                                  - true
+                                                  - false
                                                 pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                                x-kubernetes-int-or-string: true
+                                                x-kubernetes-preserve-unknown-fields: true
                                               description: Limits describes the maximum amount of compute resources allowed.
                                               type: object
                                             requests:
                                               additionalProperties:
-                                                anyOf:
-                                                - type: integer
-                                                - type: string
+                                                allOf:
+                                                - minItems: 1
+                                                  minProperties: 1
+                                                - maxItems: 0
+                                                  maxProperties: 0
+                                                not:
+                                                  enum:
+                                                  - true
+                                                  - false
                                                 pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                                x-kubernetes-int-or-string: true
+                                                x-kubernetes-preserve-unknown-fields: true
                                               description: Requests describes the minimum amount of compute resources required.
                                               type: object
                                           type: object
@@ -4988,12 +5078,18 @@ spec:
                                                       description: 'Container name: required for volumes, optional for env vars'
                                                       type: string
                                                     divisor:
-                                                      anyOf:
-                                                      - type: integer
-                                                      - type: string
+                                                      allOf:
+                                                      - minItems: 1
+                                                        minProperties: 1
+                                                      - maxItems: 0
+                                                        maxProperties: 0
                                                       description: Specifies the output format of the exposed resources, defaults to "1"
+                                                      not:
+                                                        enum:
+                                                        - true
+                                                        - false
                                                       pattern: ^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                                      x-kubernetes-int-or-string: true
+                                                      x-kubernetes-preserve-unknown-fields: true
                                                     resource:
                                                       description: 'Required: resource to select'
                                                       type: string

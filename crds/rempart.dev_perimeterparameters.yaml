@@ -34,6 +34,16 @@ spec:
           spec:
             description: Sets, stored as maps from member to true for constant-time lookups.
             properties:
+              channels:
+                additionalProperties:
+                  items:
+                    type: string
+                  type: array
+                  x-kubernetes-list-type: atomic
+                description: Channels, each with the repositories whose images the operator writes into workloads.
+                maxProperties: 20000
+                type: object
+                x-kubernetes-map-type: atomic
               namespaces:
                 additionalProperties:
                   type: boolean

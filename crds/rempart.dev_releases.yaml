@@ -44,7 +44,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A Release is one version of a supplier's images. It rolls out in the region wave by wave, after the images' signatures are verified and enough approvers have signed it.
+        description: A Release is one version of a supplier's images, and optionally its Helm chart. It rolls out in the region wave by wave, after the images' signatures are verified and enough approvers have signed it.
         properties:
           apiVersion:
             description: The version of this representation of the object, rempart.dev/v1alpha1.
@@ -55,7 +55,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: What is released. Images, version, channel and airlock cannot change.
+            description: What is released. Images, chart, version, channel and airlock cannot change.
             properties:
               aborted:
                 description: If true, workloads roll back to the previous release. An aborted release needs new approvals, for a higher attempt.
@@ -81,6 +81,27 @@ spec:
                 minLength: 1
                 pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                 type: string
+                x-kubernetes-validations:
+                - message: cannot be changed; make another Release
+                  rule: self == oldSelf
+              chart:
+                description: The Helm chart that installs the images. Approvers review what it changes. Workloads get it from Helm or Flux, and the operator writes no images into them.
+                properties:
+                  ref:
+                    description: Repository and digest, without the registry's host, such as acme/charts/web@sha256:….
+                    maxLength: 325
+                    minLength: 1
+                    pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64}$
+                    type: string
+                  version:
+                    description: The version in its Chart.yaml. spec.version if unset.
+                    maxLength: 128
+                    minLength: 1
+                    pattern: ^v?[0-9]{1,9}(\.[0-9]{1,9}){0,2}(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?(\+[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?$
+                    type: string
+                required:
+                - ref
+                type: object
                 x-kubernetes-validations:
                 - message: cannot be changed; make another Release
                   rule: self == oldSelf
@@ -154,6 +175,9 @@ spec:
             - fieldPath: .attempt
               message: 'cannot go down: approvals of the attempts before would count again'
               rule: '!has(oldSelf.attempt) || (has(self.attempt) && self.attempt >= oldSelf.attempt)'
+            - fieldPath: .chart
+              message: cannot be changed; make another Release
+              rule: has(self.chart) == has(oldSelf.chart)
           status:
             default:
               observedGeneration: -1
@@ -327,7 +351,7 @@ spec:
                       - result
                       - reason
                       type: object
-                    maxItems: 201
+                    maxItems: 202
                     type: array
                     x-kubernetes-list-type: atomic
                   findings:

@@ -82,7 +82,7 @@ spec:
                     type: string
                     maxLength: 65536
               source:
-                description: What the receiver copies into the quarantine. Changing it keeps approvals valid.
+                description: What the receiver copies into the quarantine. Changing it keeps approvals valid, except for a chart's review settings.
                 type: object
                 required: [channels]
                 properties:
@@ -118,6 +118,29 @@ spec:
                             A regular expression (RE2) for whole tags, such as (\d+\.\d+)-alpine. Its first group is the version, and an
                             optional second one a revision number. If unset, tags like 2.4.1 and v2.4.1 are versions.
                           $from: tag_pattern
+                        chart:
+                          description: The Helm chart of each release. Its tags are the channel's versions.
+                          type: object
+                          required: [repository]
+                          properties:
+                            repository:
+                              description: Its repository, without the registry's host, such as acme/charts/web.
+                              $from: repository
+                            values:
+                              description: The values that approvers render it with. A change needs new approvals.
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            releaseName:
+                              description: The Helm release name that approvers render it with. The chart's name if unset.
+                              type: string
+                              maxLength: 53
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                            apiVersions:
+                              description: Further APIs that the chart sees in .Capabilities, such as monitoring.coreos.com/v1.
+                              type: array
+                              maxItems: 100
+                              x-kubernetes-list-type: set
+                              items: {type: string, maxLength: 320, pattern: '^[a-z0-9][A-Za-z0-9./-]*$'}
                         images:
                           description: The images of each release.
                           type: array
@@ -138,6 +161,10 @@ spec:
                               tagPattern:
                                 description: Replaces the channel's tagPattern for this image.
                                 $from: tag_pattern
+                              tagFrom:
+                                description: With a chart, whether the image's tag is the chart's version or its appVersion. version if unset.
+                                type: string
+                                enum: [version, appVersion]
               quarantine:
                 description: >-
                   Where releases wait until they are approved. With it, a release is evaluated there, and rolls out only after it was

@@ -72,6 +72,12 @@ spec:
                 maxProperties: 20000
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: array, x-kubernetes-list-type: atomic, items: {type: string}}
+              channels:
+                description: Channels, each with the repositories whose images the operator writes into workloads.
+                type: object
+                maxProperties: 20000
+                x-kubernetes-map-type: atomic
+                additionalProperties: {type: array, x-kubernetes-list-type: atomic, items: {type: string}}
               running:
                 description: Namespaces, each with the restricted releases whose pods controllers may replace there.
                 type: object

@@ -31,7 +31,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: >-
-          A Release is one version of a supplier's images. It rolls out in the region wave by wave, after the images'
+          A Release is one version of a supplier's images, and optionally its Helm chart. It rolls out in the region wave by wave, after the images'
           signatures are verified and enough approvers have signed it.
         type: object
         required: [spec]
@@ -40,13 +40,16 @@ spec:
           kind: {$from: kind}
           metadata: {type: object}
           spec:
-            description: What is released. Images, version, channel and airlock cannot change.
+            description: What is released. Images, chart, version, channel and airlock cannot change.
             type: object
             required: [airlock, channel, version, images]
             x-kubernetes-validations:
             - rule: "!has(oldSelf.attempt) || (has(self.attempt) && self.attempt >= oldSelf.attempt)"
               fieldPath: .attempt
               message: "cannot go down: approvals of the attempts before would count again"
+            - rule: has(self.chart) == has(oldSelf.chart)
+              fieldPath: .chart
+              message: cannot be changed; make another Release
             properties:
               airlock:
                 description: The Airlock whose rules apply.
@@ -91,6 +94,27 @@ spec:
                       minLength: 1
                       maxLength: 325
                       pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64}$
+              chart:
+                description: >-
+                  The Helm chart that installs the images. Approvers review what it changes. Workloads get it from Helm or Flux,
+                  and the operator writes no images into them.
+                type: object
+                required: [ref]
+                x-kubernetes-validations:
+                - {rule: self == oldSelf, message: cannot be changed; make another Release}
+                properties:
+                  ref:
+                    description: Repository and digest, without the registry's host, such as acme/charts/web@sha256:….
+                    type: string
+                    minLength: 1
+                    maxLength: 325
+                    pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64}$
+                  version:
+                    description: The version in its Chart.yaml. spec.version if unset.
+                    type: string
+                    minLength: 1
+                    maxLength: 128
+                    pattern: ^v?[0-9]{1,9}(\.[0-9]{1,9}){0,2}(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?(\+[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?$
               urgent:
                 description: The release overtakes one that is rolling out. Approvers sign this field, so a change needs new approvals.
                 type: object
@@ -141,7 +165,7 @@ spec:
                   checks:
                     description: One per image and kind of evidence that the Airlock requires.
                     type: array
-                    maxItems: 201
+                    maxItems: 202
                     x-kubernetes-list-type: atomic
                     items:
                       type: object

@@ -52,11 +52,13 @@ spec:
             required: [country, hosting]
             # One transition rule for each allow-list that allows everything when it is empty or absent. They are here and not
             # on the lists, because deleting a list's last line in YAML removes the field, and an absent field's rules do not
-            # run. tests/integration/access/test_allow_lists.py fails until a new list is classified there.
+            # run. tests/integration/access/test_allow_lists.py fails until a new list is classified there. A helm
+            # rollback is exempt: Helm applies the region last, and would stop with everything else rolled back.
             x-kubernetes-validations:
             - fieldPath: .access.admins
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?access.?admins.orValue([])) == 0 || !has(self.access) ||
                 size(self.?access.?admins.orValue([])) > 0 ||
                 has(self.unrestricted) && 'access.admins' in self.unrestricted
@@ -66,6 +68,7 @@ spec:
             - fieldPath: .access.exec
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?access.?exec.orValue([])) == 0 || !has(self.access) ||
                 size(self.?access.?exec.orValue([])) > 0 ||
                 has(self.unrestricted) && 'access.exec' in self.unrestricted
@@ -75,6 +78,7 @@ spec:
             - fieldPath: .access.nodeIdentity
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?access.?nodeIdentity.orValue([])) == 0 || !has(self.access) ||
                 size(self.?access.?nodeIdentity.orValue([])) > 0 ||
                 has(self.unrestricted) && 'access.nodeIdentity' in self.unrestricted
@@ -84,6 +88,7 @@ spec:
             - fieldPath: .access.nodeProxy
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?access.?nodeProxy.orValue([])) == 0 || !has(self.access) ||
                 size(self.?access.?nodeProxy.orValue([])) > 0 ||
                 has(self.unrestricted) && 'access.nodeProxy' in self.unrestricted
@@ -93,6 +98,7 @@ spec:
             - fieldPath: .images.registries
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?images.?registries.orValue([])) == 0 || !has(self.images) ||
                 size(self.?images.?registries.orValue([])) > 0 ||
                 has(self.unrestricted) && 'images.registries' in self.unrestricted
@@ -102,6 +108,7 @@ spec:
             - fieldPath: .storage.classes
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?storage.?classes.orValue([])) == 0 || !has(self.storage) ||
                 size(self.?storage.?classes.orValue([])) > 0 ||
                 has(self.unrestricted) && 'storage.classes' in self.unrestricted
@@ -111,6 +118,7 @@ spec:
             - fieldPath: .storage.provisioners
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?storage.?provisioners.orValue([])) == 0 || !has(self.storage) ||
                 size(self.?storage.?provisioners.orValue([])) > 0 ||
                 has(self.unrestricted) && 'storage.provisioners' in self.unrestricted
@@ -120,6 +128,7 @@ spec:
             - fieldPath: .network.ranges
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?network.?ranges.orValue([])) == 0 || !has(self.network) ||
                 size(self.?network.?ranges.orValue([])) > 0 ||
                 has(self.unrestricted) && 'network.ranges' in self.unrestricted
@@ -129,6 +138,7 @@ spec:
             - fieldPath: .storage.snapshotClasses
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?storage.?snapshotClasses.orValue([])) == 0 || !has(self.storage) || has(self.storage.snapshotClasses) ||
                 has(self.unrestricted) && 'storage.snapshotClasses' in self.unrestricted
               message: >-
@@ -137,6 +147,7 @@ spec:
             - fieldPath: .network.ingressClasses
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?network.?ingressClasses.orValue([])) == 0 || !has(self.network) || has(self.network.ingressClasses) ||
                 has(self.unrestricted) && 'network.ingressClasses' in self.unrestricted
               message: >-
@@ -145,6 +156,7 @@ spec:
             - fieldPath: .network.gatewayClasses
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?network.?gatewayClasses.orValue([])) == 0 || !has(self.network) || has(self.network.gatewayClasses) ||
                 has(self.unrestricted) && 'network.gatewayClasses' in self.unrestricted
               message: >-
@@ -153,6 +165,7 @@ spec:
             - fieldPath: .network.hosts
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?network.?hosts.orValue([])) == 0 || !has(self.network) || has(self.network.hosts) ||
                 has(self.unrestricted) && 'network.hosts' in self.unrestricted
               message: >-
@@ -161,6 +174,7 @@ spec:
             - fieldPath: .network.egress
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 size(oldSelf.?network.?egress.orValue([])) == 0 || !has(self.network) || has(self.network.egress) ||
                 has(self.unrestricted) && 'network.egress' in self.unrestricted
               message: >-
@@ -169,6 +183,7 @@ spec:
             - fieldPath: .hosting.locations
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 !has(oldSelf.hosting.locations) || has(self.hosting.locations) ||
                 !has(oldSelf.hosting.profile) || !has(self.hosting.profile) || self.hosting.profile != oldSelf.hosting.profile ||
                 has(self.unrestricted) && 'hosting.locations' in self.unrestricted
@@ -178,6 +193,7 @@ spec:
             - fieldPath: .keys.providers
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 !oldSelf.?keys.?providers.hasValue() || size(self.?keys.?allowedStores.orValue([])) == 0 ||
                 self.keys.externalStores == 'Allow' || has(self.keys.providers) ||
                 has(self.unrestricted) && 'keys.providers' in self.unrestricted
@@ -187,6 +203,7 @@ spec:
             - fieldPath: .keys.providers
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 !oldSelf.?keys.?providers.hasValue() || !self.?keys.?providers.hasValue() ||
                 self.keys.providers.all(now, has(now.addresses) ||
                 !oldSelf.keys.providers.exists(old, old.name == now.name && has(old.addresses))) ||
@@ -197,6 +214,7 @@ spec:
             - fieldPath: .network.egress
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 !oldSelf.?network.?egress.hasValue() || !self.?network.?egress.hasValue() ||
                 self.network.egress.all(now, has(now.ports) ||
                 oldSelf.network.egress.exists(old, old.cidr == now.cidr && !has(old.ports)) ||
@@ -209,6 +227,7 @@ spec:
             - fieldPath: .access
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 has(self.access) || !has(oldSelf.access) || has(self.unrestricted) && 'access' in self.unrestricted ||
                 size(oldSelf.access.?admins.orValue([])) == 0 &&
                 size(oldSelf.access.?exec.orValue([])) == 0 &&
@@ -219,6 +238,7 @@ spec:
             - fieldPath: .images
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 has(self.images) || !has(oldSelf.images) || has(self.unrestricted) && 'images' in self.unrestricted ||
                 size(oldSelf.images.?registries.orValue([])) == 0 &&
                 size(oldSelf.images.?released.orValue([])) == 0
@@ -228,6 +248,7 @@ spec:
             - fieldPath: .keys
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 has(self.keys) || !has(oldSelf.keys) || has(self.unrestricted) && 'keys' in self.unrestricted ||
                 size(oldSelf.keys.?allowedStores.orValue([])) == 0 &&
                 size(oldSelf.keys.?providers.orValue([])) == 0 &&
@@ -238,6 +259,7 @@ spec:
             - fieldPath: .network
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 has(self.network) || !has(oldSelf.network) || has(self.unrestricted) && 'network' in self.unrestricted ||
                 size(oldSelf.network.?loadBalancerClasses.orValue([])) == 0 &&
                 size(oldSelf.network.?ranges.orValue([])) == 0 &&
@@ -254,6 +276,7 @@ spec:
             - fieldPath: .storage
               reason: FieldValueForbidden
               rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
                 has(self.storage) || !has(oldSelf.storage) || has(self.unrestricted) && 'storage' in self.unrestricted ||
                 size(oldSelf.storage.?classes.orValue([])) == 0 &&
                 size(oldSelf.storage.?provisioners.orValue([])) == 0 &&
@@ -503,6 +526,13 @@ spec:
                 maxItems: 100
                 x-kubernetes-list-type: set
                 items: {$from: object_name}
+              helmRevision:
+                description: >-
+                  Set by Rempart's chart. An update that lowers it is a helm rollback, which may remove allow-lists without naming
+                  them in unrestricted.
+                type: integer
+                format: int32
+                minimum: 1
               unrestricted:
                 description: >-
                   Allow-lists or sections that are removed on purpose, like access.exec. An update that removes the last entry of a list,
@@ -641,8 +671,11 @@ spec:
                     description: Whether a Service may be of type ExternalName.
                     type: boolean
                     default: false
+                  allowDefaultLoadBalancer:
+                    description: Whether a LoadBalancer Service may have no class, which selects the cloud provider's own load balancer.
+                    type: boolean
                   loadBalancerClasses:
-                    description: Classes that a LoadBalancer Service may use. If empty, such Services are denied.
+                    description: Classes that a LoadBalancer Service may name.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set

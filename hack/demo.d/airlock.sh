@@ -127,6 +127,10 @@ check 'after the soak, production gets the release' has_image shop-production 1.
 check 'it has rolled out' state_of 1.4.0 RolledOut
 check 'the digest that was rolled back is denied everywhere' \
   refused RP-304 kubectl create deployment old --image="$(ref 1.3.0)" -n shop-canary --as=tenant
+tell 'The next release carries its chart, which now asks to read all Secrets:'
+release_with_chart 1.5.0
+check 'its approval is stopped, until the approver accepts that by name' refused 'must accept by name' approve 1.5.0 security-office
+grep -A2 'New permissions' <<<"$refusal" | sed 's/^/   /'
 for wave in canary production; do helm uninstall shop -n "shop-$wave" >/dev/null; done
 require_release false
 kubectl rempart release list | sed 's/^/   /'

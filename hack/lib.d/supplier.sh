@@ -126,3 +126,24 @@ install_chart() { # HELM NAMESPACE [FLAG...]: or upgrade it, as docs/airlock-cha
   kubectl get configmap rempart-images -n "$2" -o 'jsonpath={.data.vendor\.web\.web\.yaml}' >"$state/images.yaml" &&
     "$1" upgrade --install shop "$state/shop-chart" -n "$2" -f "$state/images.yaml" --kube-as-user=tenant "${@:3}" >/dev/null
 }
+# release_with_chart VERSION: a release of the chart with one more ClusterRole. `helm push` stores a chart like this.
+release_with_chart() {
+  local folder=$state/chart-$1 config layer chart
+  cp -r "$state/shop-chart" "$folder"
+  {
+    kubectl create clusterrole shop-reader --verb=get,list --resource=secrets --dry-run=client -o yaml && say ---
+    kubectl create clusterrolebinding shop-reader --clusterrole=shop-reader --serviceaccount=tenant:shop --dry-run=client -o yaml
+  } >"$folder/templates/reader.yaml"
+  helm package "$folder" --version "$1" --destination "$folder" >/dev/null
+  config=$(printf '{"name":"shop-chart","version":"%s"}' "$1" | describe_blob application/vnd.cncf.helm.config.v1+json)
+  layer=$(describe_blob application/vnd.cncf.helm.chart.content.v1.tar+gzip <"$folder/shop-chart-$1.tgz")
+  chart=$(printf '{"schemaVersion":2,"config":%s,"layers":[%s]}' "$config" "$layer" | put manifests)
+  ln -sfn web "$registry/v2/acme/shop"
+  sign_image "$chart" && sign_image "$(image "$1")"
+  kubectl rempart release create web "$1" "acme/web@sha256:$(image "$1")" --chart "acme/shop@sha256:$chart" --airlock vendor >/dev/null
+}
+describe_blob() { # MEDIA_TYPE: stores standard input
+  local digest
+  digest=$(put blobs)
+  printf '{"mediaType":"%s","digest":"sha256:%s","size":%s}' "$1" "$digest" "$(wc -c <"$registry/new")"
+}

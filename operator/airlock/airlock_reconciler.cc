@@ -181,9 +181,9 @@ Candidate AirlockReconciler::MakeCandidate(const ReleaseRecord& record, const Pa
   // releases.
   const bool aborted =
       release.aborted || record.stays_out || (release.meta.deleting && !IsFinal(record.progress.state));
-  Candidate candidate{record.name(), release.version, admitted,        release.paused,
-                      aborted,       release.attempt, record.progress, external_.AnswersOf(record.name()),
-                      release.urgent};
+  Candidate candidate{record.name(),  release.version,          admitted,        release.paused,
+                      aborted,        release.attempt,          record.progress, external_.AnswersOf(record.name()),
+                      release.urgent, release.chart.has_value()};
   if (!record.restored) return candidate;
   candidate.before = {.state = State::kRolledOut,
                       .attempt = release.attempt,

@@ -58,9 +58,10 @@ void EnqueueAirlocks(const cache::Services& services, Memory& memory, const kube
     if (!pod.workload.empty()) follower(caches.workloads.Get({pod.meta.key.ns, pod.workload}));
     if (!pod.owner.empty() && FindPlain(caches, {pod.meta.key.ns, pod.owner})) all();
   });
-  memory.stores.config_maps.AddListener([all](const auto& before, const auto& after) {
-    if (!before || !after) all();
-  });
+  for (auto* maps : {&memory.stores.config_maps, &memory.stores.variables})
+    maps->AddListener([all](const auto& before, const auto& after) {
+      if (!before || !after || before->namespaces != after->namespaces) all();
+    });
   cache::OnNamespaceLabels(caches, [all](const auto&, const auto&) { all(); });
   // For the condition WavesEnforced.
   caches.regions.AddListener([all](const auto&, const auto&) { all(); });
@@ -164,6 +165,7 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
                 enqueue_airlock_->Now({"", airlock});
               }),
       due_images_(services, memory.stores),
+      unused_labels_(services),
       verifications_(std::move(open_registry)),
       verifier_(memory.stores, services.caches, services.clock, verifications_,
                 [this](const std::string& airlock) {
@@ -185,6 +187,8 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
   services.watches.Add(api::kReleaseApprovals, memory.stores.approvals, {.optional = true});
   services.watches.Add(api::kConfigMaps, memory.stores.config_maps,
                        {.field_selector = "metadata.name=" + std::string(api::kImagesConfigMap), .optional = true});
+  services.watches.Add(api::kConfigMaps, memory.stores.variables,
+                       {.field_selector = "metadata.name=" + std::string(api::kVariablesConfigMap), .optional = true});
   const cache::ControllerOptions needs{
       .needs = {&memory.stores.airlocks, &memory.stores.releases, &memory.stores.approvals}};
   enqueue_airlock_ = services.AddController("airlock", airlocks_, needs);
@@ -202,9 +206,10 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
   EnqueuePlainFollowers(services.caches, *enqueue_follower_);
   enqueue_due_images_ =
       services.AddController("due_images", due_images_, {.many_keys = true, .needs = {&memory.stores.config_maps}});
-  memory.stores.config_maps.AddListener([this](const auto& before, const auto& after) {
-    enqueue_due_images_->After(kSettles, {"", Changed(before, after).meta.key.ns});
-  });
+  for (auto* maps : {&memory.stores.config_maps, &memory.stores.variables})
+    maps->AddListener([this](const auto& before, const auto& after) {
+      enqueue_due_images_->After(kSettles, {"", Changed(before, after).meta.key.ns});
+    });
   memory.stores.airlocks.AddListener([this](const auto& before, const auto& after) {
     if (!after) due_images_.Forget(before->meta.key.name);
   });

@@ -14,6 +14,7 @@
 #include "operator/airlock/release/admission.h"
 #include "operator/airlock/release/verification.h"
 #include "operator/airlock/release_verifier.h"
+#include "operator/airlock/unused_labels.h"
 #include "operator/cache/services.h"
 
 namespace rempart::airlock {
@@ -39,6 +40,7 @@ class AirlockControllers {
   UsersChanged users_;
   ImageWriter images_;
   DueImages due_images_;
+  UnusedLabels unused_labels_;
   Verifications verifications_;
   ReleaseVerifier verifier_;
   ExternalCalls external_;

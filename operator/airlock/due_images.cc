@@ -11,9 +11,38 @@
 #include "src/manifest/write_yaml.h"
 
 namespace rempart::airlock {
+namespace {
+
+constexpr std::size_t kMaxAirlockInKey = 100, kMaxConfigMapKey = 253;
+
+// One underscore separates names, so two stand for any other sign within a name.
+std::string VariablePart(std::string_view name) {
+  std::string part;
+  for (const char c : name) part += c == '-' || c == '.' || c == '_' ? "__" : std::string(1, c);
+  return part + "_";
+}
+
+}  // namespace
+
+kube::Labels ImageVariables(const api::Release& release, const std::string& registry, const std::string& ns) {
+  std::string prefix =
+      (ns.empty() ? "" : VariablePart(ns)) + VariablePart(release.airlock) + VariablePart(release.channel);
+  if (prefix.front() <= '9') prefix.insert(0, "_");
+  kube::Labels data = {{prefix + "version", release.version}, {prefix + "reconcile", "enabled"}};
+  for (const api::ReleaseImage& image : release.Artifacts()) {
+    const std::string key = prefix + VariablePart(image.name), scheme = image.is_chart() ? "oci://" : "";
+    data[key + "repository"] = fmt::format("{}{}/{}", scheme, registry, image.repository);
+    data[key + "digest"] = image.digest;
+    if (image.is_chart())
+      data[key + "reconcile"] = "enabled";
+    else
+      data[key + "image"] = registry + "/" + image.ref();
+  }
+  std::erase_if(data, [](const auto& one) { return one.first.size() > kMaxConfigMapKey; });
+  return data;
+}
 
 kube::Labels ImageValues(const api::Release& release, const std::string& registry) {
-  constexpr std::size_t kMaxAirlockInKey = 100;  // a key has at most 253 characters
   const std::string channel = release.airlock.substr(0, kMaxAirlockInKey) + "." + release.channel;
   kube::Labels data = {{channel + ".version", release.version}};
   Json all;
@@ -28,6 +57,7 @@ kube::Labels ImageValues(const api::Release& release, const std::string& registr
         "\n";
   }
   data[channel + ".yaml"] = manifest::YamlBlock(all) + "\n";
+  if (release.chart) data[channel + ".chart"] = "oci://" + registry + "/" + release.chart->ref();
   return data;
 }
 
@@ -52,18 +82,27 @@ std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const st
       due[ns].release.clear();
   }
   const RegionNamespaces of_region(services_.caches, airlock.region);
-  for (const auto& map : stores_.config_maps.List()) {
-    const auto ns = services_.caches.namespaces.Get({"", map->meta.key.ns});
+  const auto subscribe = [&](const std::string& name) {
+    const auto ns = services_.caches.namespaces.Get({"", name});
     if (const auto wave = ns && of_region.Contains(*ns) ? airlock.WaveOf(ns->labels, {}) : std::nullopt)
-      due.try_emplace(map->meta.key.ns, plan.due[*wave]);
+      due.try_emplace(name, plan.due[*wave]);
+  };
+  std::multimap<std::string, std::string> readers;  // by the namespace that they list
+  for (const auto& map : stores_.config_maps.List()) subscribe(map->meta.key.ns);
+  for (const auto& map : stores_.variables.List()) {
+    subscribe(map->meta.key.ns);
+    for (const std::string& ns : ListedBy(*map)) subscribe(readers.emplace(ns, map->meta.key.ns)->first);
   }
   const std::scoped_lock lock(mutex_);
   const std::pair key(airlock.meta.key.name, channel);
   ByNamespace& before = due_[key];
   std::vector<std::string> changed;
   std::erase_if(due, [](const auto& one) { return one.second.release.empty(); });
-  for (const auto& [ns, one] : due)
-    if (before[ns] != one) changed.push_back(ns);
+  for (const auto& [ns, one] : due) {
+    if (before[ns] == one) continue;
+    changed.push_back(ns);
+    for (auto [it, end] = readers.equal_range(ns); it != end; ++it) changed.push_back(it->second);
+  }
   before = std::move(due);
   if (before.empty()) due_.erase(key);
   return changed;
@@ -74,43 +113,63 @@ void DueImages::Forget(const std::string& airlock) {
   std::erase_if(due_, [&](const auto& one) { return one.first.first == airlock; });
 }
 
+// Only outside all regions: a tenant must not read what runs in other tenants' namespaces.
+std::vector<std::string> DueImages::ListedBy(const ImagesConfigMap& map) const {
+  const auto ns = map.namespaces.empty() ? nullptr : services_.caches.namespaces.Get({"", map.meta.key.ns});
+  const auto governs = [&](const cache::RegionPtr& region) {
+    return RegionNamespaces(services_.caches, region->meta.key.name).Contains(*ns);
+  };
+  return ns && std::ranges::none_of(services_.caches.regions.List(), governs) ? map.namespaces
+                                                                              : std::vector<std::string>();
+}
+
+std::vector<DueImages::Due> DueImages::DueIn(const std::string& ns) {
+  const std::scoped_lock lock(mutex_);
+  std::vector<Due> all;
+  for (const auto& [channel, by_namespace] : due_)
+    if (const auto it = by_namespace.find(ns); it != by_namespace.end()) all.push_back(it->second);
+  return all;
+}
+
 Result<kube::Outcome> DueImages::Reconcile(kube::ReconcileContext& context) {
   const auto ns = services_.caches.namespaces.Get(context.key());
   if (!ns || ns->meta.deleting) return kube::Outcome::AwaitChange();
-  std::vector<Due> all;
-  {
-    const std::scoped_lock lock(mutex_);
-    for (const auto& [channel, by_namespace] : due_)
-      if (const auto it = by_namespace.find(ns->meta.key.name); it != by_namespace.end()) all.push_back(it->second);
-  }
+  const std::string& name = ns->meta.key.name;
+  const kube::ObjectKey variables{name, std::string(api::kVariablesConfigMap)};
+  std::vector<Target> targets = {{{name, std::string(api::kImagesConfigMap)}}, {variables}};
+  if (const auto map = stores_.variables.Get(variables))
+    for (std::string& other : ListedBy(*map)) targets.push_back({variables, std::move(other)});
   Status done;
-  for (const Due& due : all)
-    if (Status applied = Apply(ns->meta.key.name, due, context); done) done = std::move(applied);
+  for (const Target& target : targets)
+    for (const Due& due : DueIn(target.about.empty() ? name : target.about))
+      if (Status applied = Apply(target, due, context); done) done = std::move(applied);
   if (!done) return Fail(std::move(done).error());
   return kube::Outcome::AwaitChange();
 }
 
-Status DueImages::Apply(const std::string& ns, const Due& due, kube::ReconcileContext& context) {
-  const kube::ObjectKey key{ns, std::string(api::kImagesConfigMap)};
-  const auto stored = stores_.config_maps.Get(key);
+Status DueImages::Apply(const Target& target, const Due& due, kube::ReconcileContext& context) {
+  const bool is_variables = target.key.name == api::kVariablesConfigMap;
+  const kube::Store<ImagesConfigMap>& store = is_variables ? stores_.variables : stores_.config_maps;
+  const auto stored = store.Get(target.key);
   const auto release = stores_.releases.Get({"", due.release});
   const auto airlock = release ? stores_.airlocks.Get({"", release->airlock}) : nullptr;
-  if (!airlock || release->released_into.empty() || (!stored && !due.create)) return {};
-  const kube::Labels data = ImageValues(*release, airlock->registry);
+  if (!airlock || release->released_into.empty() || (!stored && (!due.create || !target.about.empty()))) return {};
+  const kube::Labels data = is_variables ? ImageVariables(*release, airlock->registry, target.about)
+                                         : ImageValues(*release, airlock->registry);
   if (stored && std::ranges::includes(stored->data, data)) return {};
   // With this label, Flux upgrades at once instead of at its next interval.
   const Json labels = {{"reconcile.fluxcd.io/watch", "Enabled"}};
   const Json body = {{"apiVersion", "v1"},
                      {"kind", "ConfigMap"},
-                     {"metadata", {{"name", key.name}, {"namespace", ns}, {"labels", labels}}},
+                     {"metadata", {{"name", target.key.name}, {"namespace", target.key.ns}, {"labels", labels}}},
                      {"data", data}};
   // A field manager for each channel: an apply leaves the others' entries alone.
-  const std::string manager =
-      "fieldManager=rempart-" + DigestOf(release->airlock + "/" + release->channel).substr(0, 12);
-  auto reply = services_.api.Patch(api::kConfigMaps, key, kube::PatchType::kApply, body.dump(), true, context.stop(),
-                                   {}, manager);
+  const std::string owner =
+      release->airlock + "/" + release->channel + (target.about.empty() ? "" : "/" + target.about);
+  auto reply = services_.api.Patch(api::kConfigMaps, target.key, kube::PatchType::kApply, body.dump(), true,
+                                   context.stop(), {}, "fieldManager=rempart-" + DigestOf(owner).substr(0, 12));
   if (!reply) return Fail(std::move(reply).error());
-  if (const auto version = kube::ResourceVersionOf(reply->body)) context.Wrote(stores_.config_maps, *version);
+  if (const auto version = kube::ResourceVersionOf(reply->body)) context.Wrote(store, *version);
   return {};
 }
 

@@ -1,4 +1,5 @@
-// Keeps the ConfigMap rempart-images of each namespace: the images that are due there, as Helm and Flux read them.
+// Keeps the ConfigMaps rempart-images and rempart-variables of each namespace: the images and the chart that are due
+// there, as Helm and Flux read them.
 #pragma once
 
 #include <map>
@@ -13,8 +14,10 @@
 
 namespace rempart::airlock {
 
-// The ConfigMap's entries for a release, see docs/airlock-charts.md. Pure.
+// The ConfigMaps' entries for a release, see docs/airlock-charts.md. Pure.
 kube::Labels ImageValues(const api::Release& release, const std::string& registry);
+// `ns` begins each name; "" for the ConfigMap's own namespace.
+kube::Labels ImageVariables(const api::Release& release, const std::string& registry, const std::string& ns);
 
 // Its keys are {"", namespace}. Owned by AirlockControllers; thread-safe.
 class DueImages {
@@ -34,7 +37,15 @@ class DueImages {
     bool operator==(const Due&) const = default;
   };
   using ByNamespace = std::map<std::string, Due>;
-  Status Apply(const std::string& ns, const Due& due, kube::ReconcileContext& context);
+  struct Target {
+    kube::ObjectKey key;  // of the ConfigMap
+    std::string about{};  // another namespace; "" for its own
+  };
+
+  // Returns the other namespaces whose values the ConfigMap gets.
+  std::vector<std::string> ListedBy(const ImagesConfigMap& map) const;
+  std::vector<Due> DueIn(const std::string& ns);
+  Status Apply(const Target& target, const Due& due, kube::ReconcileContext& context);
 
   const cache::Services services_;
   const Stores& stores_;

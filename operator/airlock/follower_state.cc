@@ -45,7 +45,7 @@ bool AllReady(const api::Child& child) {
 struct FollowerState::PodSummary {
   int ready = 0;
   std::int32_t restarts = 0;
-  bool restarts_daily = false, succeeded = false, unschedulable = false;
+  bool restarts_daily = false, unschedulable = false;
   const api::Pod* suspect = nullptr;  // the longest unready of those where an image of the release may be the cause
   bool others = false, node_lost = false;  // of all pods
 };
@@ -54,7 +54,6 @@ FollowerState::PodSummary FollowerState::Summarize(const FollowerObservation& ob
   PodSummary summary;
   for (const auto& [pod, node_lost] : observed.pods) {
     const bool of_release = std::ranges::includes(pod->image_digests, observed.digests);
-    summary.succeeded = summary.succeeded || (of_release && HasSucceeded(*pod));
     if (pod->ended()) continue;
     summary.node_lost = summary.node_lost || node_lost;
     summary.others = summary.others || !of_release;
@@ -99,9 +98,16 @@ void FollowerState::Observe(const FollowerObservation& observed, Follower& follo
     follower.obstacle = FindObstacle(*child, pods, follower);
     follower.moving = !follower.ready && pods.node_lost && pods.suspect == nullptr;
     TrackCause(observed, pods, follower);
+    // A chart also sets volumes, resources and the service account, so it can be why pods do not start.
+    if (observed.has_new_chart && !follower.ready && !follower.arrived && !follower.changed &&
+        follower.obstacle != Obstacle::kPaused)
+      follower.obstacle = Obstacle::kNone;
     TrackFailure(observed, pods, follower);
     if (RunsJobs(*child)) TrackJobs(observed, pods, follower);
-    runs_.job_ran = runs_.job_ran || pods.succeeded || child->complete;
+    const auto proves = [&](const FollowerPod& one) {
+      return HasSucceeded(*one.pod) && IsOfRelease(*one.pod, observed);
+    };
+    runs_.job_ran = runs_.job_ran || child->complete || std::ranges::any_of(observed.pods, proves);
     follower.idle = RunsJobs(*child) ? !runs_.job_ran : pods.ready == 0;
     template_hash_ = child->template_hash;
   }
@@ -143,6 +149,7 @@ void FollowerState::TrackCause(const FollowerObservation& observed, const PodSum
     const bool failed_before = runs_.jobs_failing_since || (runs_.failed_pods >= kCrashesToFail &&
                                                             now < runs_.last_failed_pod + std::chrono::days(1));
     runs_ = {.release = follower.runs,
+             .since = std::chrono::floor<std::chrono::seconds>(now),
              .unready_since = now,
              .generation = child.meta.generation,
              .changed = first_ ? !existed_ || others_rollout : has_template_ && (!ready_ || was_crashing),
@@ -176,12 +183,19 @@ void FollowerState::TrackCause(const FollowerObservation& observed, const PodSum
   follower.changed = runs_.changed;
 }
 
+// For a pod that has ended. A Job of the previous chart can have the same images.
+bool FollowerState::IsOfRelease(const api::Pod& pod, const FollowerObservation& observed) const {
+  return std::ranges::includes(pod.image_digests, observed.digests) &&
+         !(observed.has_new_chart && observed.child->kind == api::ChildKind::kCronJob &&
+           pod.meta.created < runs_.since);
+}
+
 // Returns whether a pod with the release's images has failed.
 bool FollowerState::CountEndedPods(const FollowerObservation& observed) {
   bool any_failed = false;
   for (const auto& pod : observed.ended) {
     const bool succeeded = HasSucceeded(*pod);
-    if (observed.digests.empty() || !std::ranges::includes(pod->image_digests, observed.digests)) {
+    if (observed.digests.empty() || !IsOfRelease(*pod, observed)) {
       // After a restart, only the pods that are left tell whether its jobs worked with the images before.
       if (first_ && RunsJobs(*observed.child)) runs_.is_update = succeeded;
     } else if (succeeded) {

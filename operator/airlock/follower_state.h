@@ -26,6 +26,7 @@ struct FollowerObservation {
   Duration fail_after;
   WallTime now;
   std::span<const std::shared_ptr<const api::Pod>> ended{};  // since the last observation, the oldest first
+  bool has_new_chart = false;                                // it runs a chart that has not rolled out yet
 };
 
 class FollowerState {
@@ -42,6 +43,7 @@ class FollowerState {
   static Obstacle FindObstacle(const api::Child& child, const PodSummary& pods, const Follower& follower);
   void TrackAssignment(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
   void TrackCause(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
+  bool IsOfRelease(const api::Pod& pod, const FollowerObservation& observed) const;
   bool CountEndedPods(const FollowerObservation& observed);
   void TrackJobs(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
   void TrackFailure(const FollowerObservation& observed, const PodSummary& pods, Follower& follower);
@@ -62,7 +64,7 @@ class FollowerState {
   // Since its template has these images.
   struct Running {
     std::string release;
-    WallTime unready_since{};
+    WallTime since{}, unready_since{};
     std::int64_t generation = 0;  // when it was last ready
     bool changed = false;
     WallTime changed_until{};      // pods that a change made crash are ready for moments

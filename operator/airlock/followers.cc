@@ -25,6 +25,11 @@ bool IsLikelier(const api::Release& one, const api::Release& other, const std::s
   return reached(one) != reached(other) ? reached(one) : CompareVersions(one.version, other.version) > 0;
 }
 
+// `workload` is null for a plain one. A TenantWorkload that no chart installed takes only a release's images.
+bool MustShowChart(const api::TenantWorkload* workload) {
+  return workload == nullptr || workload->labels.contains(std::string(api::kHelmChartLabel));
+}
+
 }  // namespace
 
 std::map<std::string, std::vector<Follower>> Followers::Of(const api::Airlock& airlock, WallTime now) {
@@ -74,13 +79,17 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   FindRunning(airlock, source, given.get(), tracked);
   Follower follower{
       .key = source.key, .wave = source.wave, .runs = tracked.runs, .given = tracked.given, .joined = tracked.joined};
+  std::vector<std::string> used = tracked.digests;
+  if (tracked.shows_chart) used.push_back(tracked.chart);
   follower.proven_images =
-      std::ranges::all_of(tracked.digests, [this](const std::string& one) { return !NewestProvenWith(one).empty(); });
-  if (follower.proven_images && !tracked.digests.empty()) {
-    const std::string& first = NewestProvenWith(tracked.digests.front());
-    if (std::ranges::all_of(tracked.digests, [&](const std::string& one) { return NewestProvenWith(one) == first; }))
+      std::ranges::all_of(used, [this](const std::string& one) { return !NewestProvenWith(one).empty(); });
+  if (follower.proven_images && !used.empty()) {
+    const std::string& first = NewestProvenWith(used.front());
+    if (std::ranges::all_of(used, [&](const std::string& one) { return NewestProvenWith(one) == first; }))
       follower.same_images_as = first;
   }
+  const bool chart_is_new = !tracked.chart.empty() && NewestProvenWith(tracked.chart).empty();
+  follower.lacks_chart = chart_is_new && !tracked.shows_chart;
   // After a restart, its status confirms that the operator wrote these images.
   if (!given && has_status && source.workload->release == follower.runs) follower.given = follower.runs;
 
@@ -89,18 +98,26 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   pods.reserve(owned.size());
   for (const auto& pod : owned) pods.push_back({pod.get(), !pod->ready && NodeIsLost(*pod)});
   const auto ended = memory_.ended_pods.Take(source.key);
-  tracked.state.Observe({source.child.get(), tracked.digests, pods, wave.fail_after, now, ended}, follower);
+  tracked.state.Observe(
+      {source.child.get(), tracked.digests, pods, wave.fail_after, now, ended, chart_is_new && tracked.shows_chart},
+      follower);
+  if (chart_is_new && tracked.shows_chart)
+    tracked.pods_of_chart = tracked.runs;
+  else if (follower.updated || tracked.pods_of_chart == tracked.runs)
+    tracked.pods_of_chart.clear();
   follower.unproven_pods = FindUnprovenPods(tracked, owned);
+  follower.owner_writes = given && given->chart && MustShowChart(source.workload);
+  follower.shares_values = follower.owner_writes || tracked.shows_chart;
   if (source.workload == nullptr) {
-    follower.owner_writes = source.child->subscription->owner_writes;
-    follower.shares_values = follower.owner_writes || source.child->subscription->of_helm;
+    follower.owner_writes = follower.owner_writes || source.child->subscription->owner_writes;
+    follower.shares_values = follower.shares_values || follower.owner_writes || source.child->subscription->of_helm;
     if (follower.runs != follower.given && memory_.reverted.Get(source.key) == follower.given)
       follower.obstacle = Obstacle::kReverted;
   }
   return follower;
 }
 
-// Uses only the template's digests, because tenants can write the annotations.
+// Uses the template's digests, because tenants can write the annotations. Of a chart, there is only the tenant's word.
 void Followers::FindRunning(const api::Airlock& airlock, const Source& source, const api::Release* given,
                             Tracked& tracked) const {
   const Stores& stores = memory_.stores;
@@ -116,11 +133,20 @@ void Followers::FindRunning(const api::Airlock& airlock, const Source& source, c
   tracked.releases_version = releases_version;
   tracked.runs.clear();
   tracked.digests.clear();
+  tracked.chart.clear();
+  tracked.shows_chart = false;
   if (!source.child) return;
   const auto take = [&](const api::Release& release) {
     const auto matches =
         MatchImages(*source.child, source.workload != nullptr ? &*source.workload->update : nullptr, release, stores);
     if (matches.empty() || !std::ranges::all_of(matches, &ImageMatch::Applied)) return false;
+    const bool shows_chart =
+        source.workload != nullptr
+            ? ShowsChart(source.workload->labels, "", release, stores)
+            : ShowsChart(source.child->subscription->labels, source.child->subscription->chart_digest, release, stores);
+    if (!shows_chart && MustShowChart(source.workload)) return false;
+    tracked.chart = release.chart ? ChartKey(*release.chart) : "";
+    tracked.shows_chart = release.chart && shows_chart;
     std::set<std::string> digests;
     for (const ImageMatch& match : matches) digests.insert(match.image->digest);
     tracked.runs = release.meta.key.name;
@@ -142,6 +168,8 @@ std::map<std::string, std::string> Followers::FindUnprovenPods(const Tracked& tr
   std::set<std::string_view> seen;
   for (const cache::PodPtr& pod : pods) {
     if (pod->ended()) continue;
+    if (!tracked.pods_of_chart.empty() && (!pod->ready || !found.contains(tracked.pods_of_chart)))
+      found[tracked.pods_of_chart] = pod->meta.key.name;
     for (const std::string& digest : pod->image_digests.get()) {
       if (!seen.insert(digest).second || !NewestProvenWith(digest).empty()) continue;
       // Two releases may share an image. If the template has it, the pod is one of the template's release.

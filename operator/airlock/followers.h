@@ -40,6 +40,9 @@ class Followers {
     // The workload's release, and the versions for which it was computed.
     std::string runs, given;
     std::vector<std::string> digests;
+    std::string chart;  // ChartKey of `runs`; "" if that has no chart
+    bool shows_chart = false;
+    std::string pods_of_chart;  // the release whose unproven chart its pods may still come from
     std::uint64_t source_version = 0, child_version = 0, releases_version = 0;
   };
   Follower Observe(const api::Airlock& airlock, const Source& source, WallTime now);

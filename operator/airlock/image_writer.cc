@@ -35,7 +35,9 @@ Json ImagePatch(const api::Child& child, const std::vector<ImageMatch>& matches,
     const std::string& before = match.container->image;
     const std::size_t name = api::ImageName(before).size(), digest = before.find('@');
     const std::string tag = digest == before.npos ? "" : before.substr(name, digest - name);
-    const std::string path = "/spec/template/spec/" + match.container->path + "/image";
+    const std::string path =
+        fmt::format("{}/spec/template/spec/{}/image", child.kind == api::ChildKind::kCronJob ? "/spec/jobTemplate" : "",
+                    match.container->path);
     add("test", path, before);
     add("replace", path, fmt::format("{}/{}{}@{}", registry, match.image->repository, tag, match.image->digest));
   }
@@ -82,7 +84,7 @@ Result<kube::Outcome> ImageWriter::Reconcile(kube::ReconcileContext& context) {
   if (patch.is_null()) {
     memory_.reverted.Forget(key);
     done = EvictStuckPods(*child, *release, context);
-  } else if (!wish.owner_writes && !memory_.reverted.Get(key)) {
+  } else if (!wish.owner_writes && !release->chart && !memory_.reverted.Get(key)) {  // new images need their chart
     done = Write(*child, *release, patch, attempts, context);
   }
   if (!done) return Fail(std::move(done).error());
@@ -98,9 +100,9 @@ Status ImageWriter::Write(const api::Child& child, const api::Release& release, 
     memory_.reverted.Set(context.key(), name);
     enqueue_airlock_(release.airlock);
     Warn(child, "ImageReverted",
-         fmt::format("the images of {} were reverted {} times and are not written again: take them from ConfigMap {}, "
-                     "or have the GitOps tool ignore them",
-                     name, attempts.writes, api::kImagesConfigMap),
+         fmt::format("the images of {} were reverted {} times and are not written again: take them from ConfigMap {} "
+                     "(Flux Kustomization: {}), or have the GitOps tool ignore them",
+                     name, attempts.writes, api::kImagesConfigMap, api::kVariablesConfigMap),
          attempts);
     return {};
   }
@@ -109,7 +111,7 @@ Status ImageWriter::Write(const api::Child& child, const api::Release& release, 
   if (!reply) {
     Error error = std::move(reply).error();
     // The wave has just started, and the API server's copy of the parameters is a moment behind.
-    if (error.message.contains("RP-304")) error.kind = ErrorKind::kTransient;
+    if (error.message.contains("RP-303") || error.message.contains("RP-304")) error.kind = ErrorKind::kTransient;
     if (error.kind == ErrorKind::kDenied) Warn(child, "ImageDenied", error.message, attempts);
     return Fail(std::move(error));
   }
@@ -132,10 +134,17 @@ Status ImageWriter::EvictStuckPods(const api::Child& child, const api::Release& 
              return !IsProven(*other) || CompareVersions(other->version, release.version) > 0;
            });
   };
+  const api::Subscription& wish = *child.subscription;
+  const bool chart_rolled_back =
+      release.chart && ShowsChart(wish.labels, wish.chart_digest, release, memory_.stores) &&
+      std::ranges::any_of(memory_.stores.ReleasesOf(release.airlock), [&](const api::ReleasePtr& other) {
+        return other->channel == release.channel && other->chart && ImagesAreWithdrawn(*other, other->state) &&
+               CompareVersions(other->version, release.version) > 0;
+      });
   const auto pods = services_.caches.PodsOfOwner(context.key());
   const auto is_stuck = [&](const cache::PodPtr& pod) {
     return !pod->meta.deleting && pod->revision != child.revision &&
-           std::ranges::any_of(pod->unready_digests, replaced);
+           ((chart_rolled_back && !pod->ready) || std::ranges::any_of(pod->unready_digests, replaced));
   };
   for (const auto& pod : pods) {
     if (!is_stuck(pod)) continue;

@@ -1,5 +1,5 @@
-// Writes the assigned release's images into a plain Deployment, StatefulSet or DaemonSet, and no other field. Its keys
-// are those of PlainKey. Owned by AirlockControllers; thread-safe.
+// Writes the assigned release's images into a plain Deployment, StatefulSet, DaemonSet or CronJob, and no other field.
+// Its keys are those of PlainKey. Owned by AirlockControllers; thread-safe.
 #pragma once
 
 #include <functional>

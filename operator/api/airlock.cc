@@ -29,14 +29,10 @@ constexpr std::size_t kMaxQuery = 4096;
 constexpr std::size_t kMaxQueryHeaders = 8;
 constexpr std::int64_t kMaxFailures = 100;
 constexpr std::size_t kMaxRecipients = 10;
-constexpr std::size_t kMaxReleaseImages = 50;
 constexpr std::size_t kMaxCa = 64 * 1024;
 constexpr std::size_t kMaxWaveSelector = 64 * 1024;
-constexpr std::size_t kMaxApprovalEnvelope = 128 * 1024;
 constexpr std::int64_t kMaxAmount = 10'000;
 constexpr std::size_t kMaxWindows = 20;
-constexpr std::size_t kMaxRolloutStatus = 2 * 1024 * 1024;  // above what etcd stores: a status is never dropped
-constexpr std::int64_t kMaxAttempt = 1'000;
 
 const std::initializer_list<std::pair<std::string_view, NotifyEvent>> kHappenings{
     {"ApprovalNeeded", NotifyEvent::kApprovalNeeded},
@@ -55,15 +51,6 @@ bool IsRepositoryPattern(std::string_view text) {
   static const re2::RE2 pattern(R"(([a-z0-9]+([._-]+[a-z0-9]+)*|\*)(/([a-z0-9]+([._-]+[a-z0-9]+)*|\*))*(/\*\*)?|\*\*)");
   return text.size() <= 253 && FullMatch(text, pattern);
 }
-bool IsVersion(std::string_view text) {
-  static const re2::RE2 pattern(
-      R"(v?[0-9]{1,9}(\.[0-9]{1,9}){0,2}(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?(\+[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?)");
-  return text.size() <= 128 && FullMatch(text, pattern);
-}
-bool IsImageRef(std::string_view text) {
-  static const re2::RE2 pattern(R"([a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64})");
-  return text.size() <= 325 && FullMatch(text, pattern);
-}
 // The host and port of an address that begins with http:// or https://.
 Result<http::Origin> ParseServiceHost(std::string_view address) {
   address.remove_prefix(address.find("://") + 3);
@@ -80,12 +67,10 @@ bool IsHeaderValue(std::string_view text) {
 }
 
 const TextRule kRepositoryRule{IsRepositoryPattern, "a repository like acme/web, acme/* or acme/**"};
-const TextRule kImageRefRule{IsImageRef, "a repository with a digest, without the registry: acme/web@sha256:…"};
 const TextRule kServiceRule{IsServiceAddress, "an address like https://prometheus.monitoring:9090"};
 const TextRule kHeaderValueRule{IsHeaderValue, "a header value of 1 to 512 printable ASCII characters"};
 const TextRule kQueryRule{[](std::string_view text) { return !text.empty() && CountCharacters(text) <= kMaxQuery; },
                           "a query in PromQL, of at most 4096 characters"};
-const TextRule kObjectNameRule{[](std::string_view text) { return kNodeNameRule.holds(text); }, "an object's name"};
 const TextRule kKeyRule{[](std::string_view text) { return !text.empty(); }, "a public key in PEM"};
 
 template <class T>
@@ -121,15 +106,6 @@ void ReadSignatory(const Field& at, const std::optional<sigstore::TrustedRoot>& 
   }
   all.push_back({std::move(name), *std::move(identity), std::move(repositories),
                  reader.Text(at["signatureRepository"], kRepositoryNameRule, Need::kOptional)});
-}
-
-// Ignores what is not a tag: anybody who may edit a Release can write the annotation.
-void ReadImageTags(std::string_view annotation, std::vector<ReleaseImage>& images) {
-  static const re2::RE2 entry("([-_.A-Za-z0-9]{1,63})=([_A-Za-z0-9][-_.A-Za-z0-9]{0,127})(?:,|$)");
-  re2::StringPiece rest(annotation.data(), annotation.size());
-  for (std::string name, tag; re2::RE2::Consume(&rest, entry, &name, &tag);)
-    if (const auto image = std::ranges::find(images, name, &ReleaseImage::name); image != images.end())
-      image->tag = tag;
 }
 
 void ReadApprover(const Field& at, SpecReader& reader, std::vector<Approver>& all) {
@@ -292,14 +268,6 @@ std::optional<kube::LabelSelector> ReadWaveSelector(const Field& at, Need need, 
   return std::nullopt;
 }
 
-std::optional<Urgency> ReadUrgency(const Field& at, SpecReader& reader) {
-  if (!reader.Object(at, Need::kOptional)) return std::nullopt;
-  const TextRule reason{[](std::string_view text) { return !text.empty() && CountCharacters(text) <= 200; },
-                        "why the release is urgent, in at most 200 characters"};
-  return Urgency{reader.Text(at["reason"], reason, Need::kRequired), reader.Time(at["soak"], Urgency().soak),
-                 reader.Bool(at["ignoreWindows"], false)};
-}
-
 void ReadWave(const Field& at, SpecReader& reader, std::vector<Wave>& all) {
   if (!reader.Object(at, Need::kRequired)) return;
   Wave wave;
@@ -333,7 +301,6 @@ bool SegmentsMatch(std::string_view pattern, std::string_view path) {
 
 }  // namespace
 
-const TextRule kVersionRule{IsVersion, "a semantic version like 2.4.1"};
 const TextRule kRegistryHostRule{IsHost, "a registry's host, like registry.example or registry.example:5000"};
 const TextRule kCaCertificatesRule{[](std::string_view text) { return text.size() <= kMaxCa; },
                                    "certificates in PEM, of at most 64 KiB"};
@@ -417,6 +384,10 @@ Result<Airlock> DecodeAirlock(kube::View object) {
       json->erase("notify");
       json->erase("retention");
       json->erase("source");
+      for (const SourceChannel& channel :
+           airlock.reception ? airlock.reception->channels : std::vector<SourceChannel>())
+        if (const ChartSettings& chart = channel.chart; chart != ChartSettings())
+          (*json)["charts"][channel.name] = Json::array({chart.values, chart.release_name, chart.api_versions});
       airlock.rules_digest = crypto::Sha256Hex(json->dump());
     }
   }
@@ -424,93 +395,6 @@ Result<Airlock> DecodeAirlock(kube::View object) {
   airlock.reports = ReadChannelReports(object["status"]["reception"]);
   airlock.status_json = StatusText(object["status"], kMaxRolloutStatus);
   return airlock;
-}
-
-Result<Release> DecodeRelease(kube::View object) {
-  auto meta = kube::DecodeMeta(object);
-  if (!meta) return Fail(std::move(meta).error().While("decode Release"));
-  Release release;
-  release.meta = std::move(*meta);
-  object["metadata"]["finalizers"].ForEachElement([&](kube::View finalizer) {
-    if (finalizer.Str() == kRegionFinalizer)
-      release.has_finalizer = true;
-    else
-      release.others_finalizers.emplace_back(finalizer.Str());
-  });
-  SpecReader reader;
-  const Field spec{object["spec"], "spec"};
-  if (reader.Object(spec, Need::kRequired)) {
-    release.airlock = reader.Text(spec["airlock"], kObjectNameRule, Need::kRequired);
-    release.channel = reader.Text(spec["channel"], kLabelValueRule, Need::kRequired);
-    release.version = reader.Text(spec["version"], kVersionRule, Need::kRequired);
-    release.paused = reader.Bool(spec["paused"], false);
-    release.aborted = reader.Bool(spec["aborted"], false);
-    release.urgent = ReadUrgency(spec["urgent"], reader);
-    release.attempt = static_cast<int>(reader.Int(spec["attempt"], 1, kMaxAttempt, 1));
-    reader.List(spec["images"], 1, kMaxReleaseImages, "an object with name and ref", [&](const Field& at) {
-      if (!reader.Object(at, Need::kRequired)) return;
-      std::string name = reader.Text(at["name"], kLabelValueRule, Need::kRequired);
-      const std::string ref = reader.Text(at["ref"], kImageRefRule, Need::kRequired);
-      if (name.empty() || ref.empty()) return;
-      RefuseTwice(release.images, name, at, reader);
-      const auto digest = ref.find('@');
-      release.images.push_back({std::move(name), ref.substr(0, digest), ref.substr(digest + 1)});
-    });
-  }
-  ReadImageTags(object["metadata"]["annotations"][kTagsAnnotation].Str(), release.images);
-  release.invalid = std::move(reader).TakeProblem();
-  const kube::View status = object["status"];
-  release.status_json = StatusText(status, kMaxRolloutStatus);
-  release.state_since = release.meta.created;
-  if (const kube::View evaluation = status["evaluation"]; evaluation["uid"].Str() == release.meta.uid &&
-                                                          evaluation["attempt"].Int() == release.attempt &&
-                                                          evaluation["promotion"]["reason"].Str() == "Promoted")
-    release.promoted_under = evaluation["rules"].Str();
-  if (status["uid"].Str() != release.meta.uid) return release;
-  release.released_into = status["region"].Str();
-  release.state = KnownText(status["state"]);
-  release.state_since = ParseTime(status["since"].Str()).value_or(release.meta.created);
-  status["waves"].ForEachElement([&](kube::View wave) {
-    if (wave["state"].Str("Waiting") != "Waiting") release.started_waves.push_back(KnownText(wave["name"]));
-  });
-  return release;
-}
-
-Json ReleaseManifest(const std::string& name, const std::string& airlock, const std::string& channel,
-                     const std::string& version, const std::vector<ReleaseImage>& images) {
-  Json manifest = {{"apiVersion", kReleases.ApiVersion()},
-                   {"kind", kReleases.kind},
-                   {"metadata", {{"name", name}}},
-                   {"spec", {{"airlock", airlock}, {"channel", channel}, {"version", version}}}};
-  std::vector<std::string> tags;
-  for (const ReleaseImage& image : images) {
-    manifest["spec"]["images"].push_back({{"name", image.name}, {"ref", image.ref()}});
-    if (!image.tag.empty()) tags.push_back(image.name + "=" + image.tag);
-  }
-  if (!tags.empty()) manifest["metadata"]["annotations"][kTagsAnnotation] = fmt::format("{}", fmt::join(tags, ","));
-  return manifest;
-}
-
-Result<ReleaseApproval> DecodeReleaseApproval(kube::View object) {
-  auto meta = kube::DecodeMeta(object);
-  if (!meta) return Fail(std::move(meta).error().While("decode ReleaseApproval"));
-  ReleaseApproval approval;
-  approval.meta = std::move(*meta);
-  SpecReader reader;
-  const Field spec{object["spec"], "spec"};
-  if (reader.Object(spec, Need::kRequired)) {
-    approval.restores = reader.Text(spec["restores"], kObjectNameRule, Need::kOptional);
-    if (approval.restores.empty()) approval.release = reader.Text(spec["release"], kObjectNameRule, Need::kRequired);
-    if (const Field at = spec["envelope"]; reader.Object(at, Need::kRequired)) {
-      auto envelope = crypto::DecodeDsse(at.value.Minified(), kMaxApprovalEnvelope);
-      if (envelope)
-        approval.envelope = *std::move(envelope);
-      else
-        reader.Refuse(at, envelope.error().message);
-    }
-  }
-  approval.invalid = std::move(reader).TakeProblem();
-  return approval;
 }
 
 }  // namespace rempart::api

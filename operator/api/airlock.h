@@ -118,8 +118,8 @@ struct Airlock {
   std::optional<int> keep_releases;              // spec.retention.keep
   std::optional<Reception> reception;            // set if there is a spec.quarantine
   std::map<std::string, ChannelReport> reports;  // status.reception, by channel
-  // SHA-256 in hex of all that an approver relies on: the whole spec, but for notify, retention and source. An approval
-  // names it, so that a change of the rules needs new approvals.
+  // SHA-256 in hex of all that an approver relies on: the whole spec, but for notify, retention and source; of source,
+  // the settings of chart reviews count. An approval names it, so that a change of the rules needs new approvals.
   std::string rules_digest;
   std::string invalid;      // as in SovereignRegion; an invalid airlock admits nothing new
   std::string status_json;  // the current status, compact; "" for none
@@ -142,7 +142,10 @@ struct ReleaseImage {
   std::string repository;
   std::string digest;  // "sha256:<64 hex>"
   std::string tag{};   // the supplier's tag that it was resolved from, by kTagsAnnotation; "" if that is not known
+  std::string chart_version{};  // set only for a release's chart, which is transported and verified like an image
+
   std::string ref() const { return repository + "@" + digest; }
+  bool is_chart() const { return !chart_version.empty(); }
 };
 
 // spec.urgent of a Release. Approvers sign all of it.
@@ -158,6 +161,7 @@ struct Release {
   std::vector<std::string> others_finalizers;  // in their order
   std::string airlock, channel, version;
   std::vector<ReleaseImage> images;
+  std::optional<ReleaseImage> chart;  // named kChartName
   bool paused = false, aborted = false;
   int attempt = 1;
   std::string invalid;
@@ -173,12 +177,16 @@ struct Release {
   std::string promoted_under;
   std::string status_json;
   bool Usable() const { return invalid.empty(); }
+  std::vector<ReleaseImage> Artifacts() const;  // its images, then its chart
 };
 Result<Release> DecodeRelease(kube::View object);
-// Returns the manifest of a new Release.
+// Returns the manifest of a new Release. `images` may include a chart.
 Json ReleaseManifest(const std::string& name, const std::string& airlock, const std::string& channel,
                      const std::string& version, const std::vector<ReleaseImage>& images);
 extern const TextRule kVersionRule;
+
+// Above what etcd stores, so the status of an Airlock or a Release is never dropped.
+inline constexpr std::size_t kMaxRolloutStatus = 2 * 1024 * 1024;
 
 struct ReleaseApproval {
   kube::Meta meta;

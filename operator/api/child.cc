@@ -122,13 +122,25 @@ std::string Declared(kube::View metadata, kube::View applied) {
   return text;
 }
 
+UnusedLabel FindUnusedLabel(ChildKind kind, kube::View labels, kube::View template_labels) {
+  if (!labels[kChannelLabel].Str().empty()) {
+    if (kind == ChildKind::kJob) return UnusedLabel::kOnJob;
+    const std::string_view writer = labels[kImageWriterLabel].Str("operator");
+    return writer == "owner" || writer == "operator" ? UnusedLabel::kNone : UnusedLabel::kUnknownWriter;
+  }
+  if (template_labels[kChannelLabel].exists()) return UnusedLabel::kOnTemplate;
+  const bool has_others = labels[kAirlockLabel].exists() || labels[kImageWriterLabel].exists();
+  return has_others ? UnusedLabel::kWithoutChannel : UnusedLabel::kNone;
+}
+
 std::shared_ptr<const Subscription> ReadSubscription(kube::View metadata) {
   const kube::View labels = metadata["labels"];
   if (labels[kChannelLabel].Str().empty()) return nullptr;
   Subscription read{.channel = KnownText(labels[kChannelLabel]),
                     .airlock = KnownText(labels[kAirlockLabel]),
                     .owner_writes = labels[kImageWriterLabel].Str() == "owner",
-                    .of_helm = metadata["annotations"]["meta.helm.sh/release-name"].exists()};
+                    .of_helm = metadata["annotations"]["meta.helm.sh/release-name"].exists(),
+                    .chart_digest = KnownText(metadata["annotations"][kChartAnnotation])};
   labels.ForEachMember([&](std::string_view key, kube::View value) { read.labels.emplace(key, value.Str()); });
   return std::make_shared<const Subscription>(std::move(read));
 }
@@ -157,7 +169,10 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   const kube::View labels = metadata["labels"];
   const bool selects =
       kind == ChildKind::kDeployment || kind == ChildKind::kStatefulSet || kind == ChildKind::kDaemonSet;
-  if (selects && !child.controller_is_workload) child.subscription = ReadSubscription(metadata);
+  if (kind != ChildKind::kJob && !child.controller_is_workload) child.subscription = ReadSubscription(metadata);
+  // A CronJob's labels are often copied to its Jobs.
+  if (!child.controller_is_workload && (kind != ChildKind::kJob || !controller))
+    child.unused_label = FindUnusedLabel(kind, labels, TemplateOf(kind, spec)["metadata"]["labels"]);
   if (!child.controller_is_workload && !adopt && !labels[kWorkloadLabel] && !child.subscription) {
     // A Job that has ended needs its images no more.
     if (kind == ChildKind::kJob && !child.image_digests.empty()) ReadConditions(kind, object["status"], child);

@@ -67,11 +67,16 @@ inline constexpr std::string_view kManagedByLabel = "app.kubernetes.io/managed-b
 inline constexpr std::string_view kAdoptAnnotation = "rempart.dev/adopt";  // "true" on an object that may be taken over
 // On a child: the Release whose images its pods run.
 inline constexpr std::string_view kReleaseAnnotation = "rempart.dev/release";
-// Labels of a plain Deployment, StatefulSet or DaemonSet that follows a channel. Only the first is required.
+// Labels of a plain Deployment, StatefulSet, DaemonSet or CronJob that follows a channel. Only the first is required.
 inline constexpr std::string_view kChannelLabel = "rempart.dev/channel";
 inline constexpr std::string_view kAirlockLabel = "rempart.dev/airlock";
 inline constexpr std::string_view kImageWriterLabel = "rempart.dev/image-writer";  // "owner": not the operator
 inline constexpr std::string_view kImagesConfigMap = "rempart-images";  // the images that are due in its namespace
+// The same with keys that Flux accepts as variables. Its annotation lists other namespaces whose values it gets too.
+inline constexpr std::string_view kVariablesConfigMap = "rempart-variables";
+inline constexpr std::string_view kNamespacesAnnotation = "rempart.dev/namespaces";
+// On a workload: which chart installed it, by the chart's digest or by Helm's usual label.
+inline constexpr std::string_view kChartAnnotation = "rempart.dev/chart", kHelmChartLabel = "helm.sh/chart";
 // On a namespace: which labels of Pod Security the operator set, so that it knows its own from others'.
 inline constexpr std::string_view kPodSecurityAnnotation = "rempart.dev/pod-security";
 inline constexpr std::string_view kDefaultDenyName = "rempart-default-deny";  // a NetworkPolicy in each namespace

@@ -56,7 +56,8 @@ void ReadSpread(kube::View object, Pod& pod) {
   });
 }
 
-// A Deployment names its ReplicaSets after itself and the hash of their template.
+// A Deployment names its ReplicaSets after itself and the hash of their template, and a CronJob its Jobs after itself
+// and the scheduled minute.
 std::string OwnerOfPod(kube::View metadata) {
   std::string owner;
   metadata["ownerReferences"].ForEachElement([&](kube::View reference) {
@@ -66,6 +67,9 @@ std::string OwnerOfPod(kube::View metadata) {
     if (kind == "ReplicaSet") owner = "deployment/" + name.substr(0, name.rfind('-'));
     if (kind == "StatefulSet") owner = "statefulset/" + name;
     if (kind == "DaemonSet") owner = "daemonset/" + name;
+    if (const std::size_t dash = name.find_last_not_of("0123456789");
+        kind == "Job" && dash != name.npos && name[dash] == '-' && name.size() - dash > 8)
+      owner = "cronjob/" + name.substr(0, dash);
   });
   return owner;
 }

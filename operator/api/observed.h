@@ -124,14 +124,18 @@ struct Namespace {
 };
 Result<Namespace> DecodeNamespace(kube::View object);
 
-// What a plain Deployment, StatefulSet or DaemonSet with kChannelLabel asks for.
+// What a plain Deployment, StatefulSet, DaemonSet or CronJob with kChannelLabel asks for.
 struct Subscription {
   std::string channel;
-  std::string airlock;        // "" for the one that has its images
-  bool owner_writes = false;  // kImageWriterLabel
-  bool of_helm = false;       // Helm installed it
-  kube::Labels labels;        // for the waves' selectors
+  std::string airlock;         // "" for the one that has its images
+  bool owner_writes = false;   // kImageWriterLabel
+  bool of_helm = false;        // Helm installed it
+  kube::Labels labels;         // for the waves' selectors
+  std::string chart_digest{};  // kChartAnnotation
 };
+
+// Why a label for following a channel has no effect where it stands.
+enum class UnusedLabel : std::uint8_t { kNone, kOnJob, kOnTemplate, kWithoutChannel, kUnknownWriter };
 
 // A Deployment, StatefulSet, DaemonSet, Job or CronJob, whoever made it: any might stand in a workload's way. Digest
 // and status are read only where there is a sign of us: it is controlled by a TenantWorkload, or carries our workload
@@ -180,6 +184,7 @@ struct Child {
   std::vector<ContainerImage> containers;
   std::size_t template_hash = 0;
   bool manual_update = false;  // OnDelete or a partition: its controller does not replace all pods
+  UnusedLabel unused_label = UnusedLabel::kNone;
 };
 Result<Child> DecodeChild(ChildKind kind, kube::View object);
 

@@ -1,9 +1,11 @@
 #include "operator/api/reception.h"
+#include "src/base/json.h"
 
 #include <re2/re2.h>
 
 #include <algorithm>
 #include <array>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 namespace rempart::api {
@@ -45,6 +47,43 @@ RegistryAddress ReadRegistryAddress(const Field& at, SpecReader& reader) {
           reader.Text(at["ca"], kCaCertificatesRule, ReceptionNeed::kOptional)};
 }
 
+void ReadSourceChart(const Field& at, SpecReader& reader, SourceChannel& channel) {
+  constexpr std::size_t kMaxValues = 256 * 1024, kMaxApiVersions = 100;
+  const TextRule api_version{[](std::string_view text) {
+                               static const re2::RE2 pattern("[a-z0-9][A-Za-z0-9./-]*");
+                               return FitsPattern(text, 320, pattern);
+                             },
+                             "an API version like monitoring.coreos.com/v1"};
+  if (!reader.Object(at, ReceptionNeed::kOptional)) return;
+  channel.images.push_back({.name = kChartName,
+                            .repository = reader.Text(at["repository"], kRepositoryNameRule, ReceptionNeed::kRequired),
+                            .kind = SourceImage::Kind::kChart});
+  channel.chart.release_name = reader.Text(at["releaseName"], kRegionNameRule, ReceptionNeed::kOptional);
+  channel.chart.api_versions = reader.Texts(at["apiVersions"], 0, kMaxApiVersions, api_version);
+  if (!reader.Object(at["values"], ReceptionNeed::kOptional)) return;
+  if (const auto values = ParseJson(at["values"].value.Minified(), {.max_bytes = kMaxValues}))
+    channel.chart.values = values->dump();
+  else
+    reader.Refuse(at["values"], values.error().message);
+}
+
+void ReadSourceImage(const Field& at, const std::string& channel_pattern, SpecReader& reader, SourceChannel& channel) {
+  using Kind = SourceImage::Kind;
+  if (!reader.Object(at, ReceptionNeed::kRequired)) return;
+  const bool has_chart = !channel.images.empty() && channel.images.front().kind == Kind::kChart;
+  const std::string own = reader.Text(at["tagPattern"], kTagPatternRule, ReceptionNeed::kOptional);
+  SourceImage image{
+      reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired),
+      reader.Text(at["repository"], kRepositoryNameRule, ReceptionNeed::kRequired), own.empty() ? channel_pattern : own,
+      reader.OneOf<Kind>(at["tagFrom"], {{"version", Kind::kImage}, {"appVersion", Kind::kImageByAppVersion}},
+                         Kind::kImage)};
+  if (!has_chart && image.kind == Kind::kImageByAppVersion)
+    reader.Refuse(at["tagFrom"], "appVersion needs the channel's chart: add chart.repository");
+  if (has_chart && image.name == kChartName)
+    reader.Refuse(at["name"], "is the name of the channel's chart: choose another");
+  channel.images.push_back(std::move(image));
+}
+
 void ReadSource(const Field& source, SpecReader& reader, Reception& reception) {
   if (!reader.Object(source, ReceptionNeed::kOptional)) return;
   if (reader.Object(source["registry"], ReceptionNeed::kOptional))
@@ -58,13 +97,9 @@ void ReadSource(const Field& source, SpecReader& reader, Reception& reception) {
     channel.versions = reader.Text(at["versions"], {IsVersionRange, "a range like \">=2.0.0 <3\", ^2.4 or 2.x"},
                                    ReceptionNeed::kOptional);
     const std::string pattern = reader.Text(at["tagPattern"], kTagPatternRule, ReceptionNeed::kOptional);
-    reader.List(at["images"], 1, kMaxSourceImages, "an object with name and repository", [&](const Field& image) {
-      if (!reader.Object(image, ReceptionNeed::kRequired)) return;
-      const std::string own = reader.Text(image["tagPattern"], kTagPatternRule, ReceptionNeed::kOptional);
-      channel.images.push_back({reader.Text(image["name"], kLabelValueRule, ReceptionNeed::kRequired),
-                                reader.Text(image["repository"], kRepositoryNameRule, ReceptionNeed::kRequired),
-                                own.empty() ? pattern : own});
-    });
+    ReadSourceChart(at["chart"], reader, channel);
+    reader.List(at["images"], 1, kMaxSourceImages, "an object with name and repository",
+                [&](const Field& image) { ReadSourceImage(image, pattern, reader, channel); });
   });
 }
 

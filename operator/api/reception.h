@@ -1,6 +1,7 @@
 // An Airlock's source, quarantine and evidence: how releases are received and evaluated. See docs/airlock-reception.md.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,15 +21,30 @@ struct RegistryAddress {
   auto operator<=>(const RegistryAddress&) const = default;
 };
 
+// Stands for a release's chart where its images have their names.
+inline constexpr const char* kChartName = "chart";
+
 struct SourceImage {
+  enum class Kind : std::uint8_t { kImage, kImageByAppVersion, kChart };
+
   std::string name, repository;
   std::string tag_pattern{};  // its own, or else its channel's; "" for semantic versions
+  Kind kind = Kind::kImage;
+};
+
+// How approvers render a channel's chart.
+struct ChartSettings {
+  std::string values;  // JSON; "" for none
+  std::string release_name;
+  std::vector<std::string> api_versions;
+  bool operator==(const ChartSettings&) const = default;
 };
 
 struct SourceChannel {
   std::string name;
-  std::vector<SourceImage> images;
-  std::string versions;  // a valid range; "" for all
+  std::vector<SourceImage> images;  // its chart first, if it has one
+  std::string versions;             // a valid range; "" for all
+  ChartSettings chart{};
 };
 
 enum class Severity { kNone, kLow, kMedium, kHigh, kCritical, kUnknown };

@@ -178,6 +178,8 @@ RegionRules::Network ReadNetwork(const Field& at, SpecReader& reader) {
   RegionRules::Network network;
   network.allow_external_name = reader.Bool(at["allowExternalName"], false);
   network.load_balancer_classes = Names(at["loadBalancerClasses"], reader);
+  if (reader.Bool(at["allowDefaultLoadBalancer"], false))
+    network.load_balancer_classes.insert(network.load_balancer_classes.begin(), "");
   network.ranges = Names(at["ranges"], reader, kCidrRule);
   network.load_balancer_annotations = Names(at["loadBalancerAnnotations"], reader, kAnnotationRule);
   if (const Field list = at["ingressClasses"]; list.value.exists()) network.ingress_classes = Names(list, reader);

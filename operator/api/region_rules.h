@@ -51,7 +51,7 @@ struct RegionRules {
   };
   struct Network {
     bool allow_external_name = false;
-    std::vector<std::string> load_balancer_classes;  // empty: no load balancer
+    std::vector<std::string> load_balancer_classes;  // empty: no load balancer; "" is the provider's default
     std::vector<std::string> ranges;                 // CIDR, where endpoints and balancers may be; empty: not asked for
     std::vector<std::string> load_balancer_annotations{};  // keys that a load balancer's Service may have
     // Not given: any. Given and empty: no such object.

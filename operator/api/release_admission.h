@@ -18,6 +18,7 @@ struct ReleaseAdmission {
   Links restricted;                   // digest that may not run everywhere -> its started waves, and its releases
   Links waves;                        // namespace -> its wave of each airlock
   Links running;                      // namespace -> restricted releases whose pods controllers may replace there
+  Links channels;                     // channel -> the repositories whose images the operator writes into workloads
 };
 
 }  // namespace rempart::api

@@ -186,7 +186,8 @@ Result<TenantWorkload> DecodeTenantWorkload(kube::View object) {
   SpecReader reader;
   ReadSpec({object["spec"], "spec"}, reader, workload);
   CheckName(reader, workload);
-  if (workload.update) workload.labels = ReadLabels(object["metadata"]["labels"]);
+  if (workload.update || object["metadata"]["labels"][kChannelLabel].exists())
+    workload.labels = ReadLabels(object["metadata"]["labels"]);
   const bool scales = workload.kind == ChildKind::kDeployment || workload.kind == ChildKind::kStatefulSet;
   workload.replicas_left_out = scales && !DeclaresReplicas(object);
   workload.invalid = std::move(reader).TakeProblem();

@@ -40,7 +40,7 @@ struct UpdateSource {
 
 struct TenantWorkload {
   kube::Meta meta;
-  kube::Labels labels;  // which wave it is in; read only with `update`
+  kube::Labels labels;  // which wave it is in; read only with `update` or kChannelLabel
   std::string region;   // spec.region; empty: the namespace's label rempart.dev/region
   std::int32_t replicas = 1;
   bool replicas_left_out = false;  // nobody declares them: they are whose who scales the child, an autoscaler's

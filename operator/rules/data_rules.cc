@@ -42,6 +42,20 @@ Bool StaysInside(const Item& term, const Places& places) {
   return (!Matches(key, kZoneKey) || all_in(places.zones)) && (!Matches(key, kRegionKey) || all_in(places.regions));
 }
 
+// For a zone-redundant disk, Azure's driver writes one node selector term for each of the zones 1 to 4 of the disk's
+// region, whether they exist or not (azuredisk-csi-driver, CreateVolume). Azure's region names have no dash.
+Bool IsOfZoneRedundantDisk(const Item& term, const Places& places) {
+  std::vector<std::string> zones;
+  for (const std::string& region : places.regions)
+    if (!region.contains('-'))
+      for (const char* zone : {"-1", "-2", "-3", "-4"}) zones.push_back(region + zone);
+  if (zones.empty()) return Truth(false);
+  return term["key"].AsText() == "topology.disk.csi.azure.com/zone" &&
+         All(term["values"].AsList(), [&](const Item& value) { return IsAmong(value, zones); }) &&
+         Any(Object()["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"].AsList(),
+             [](const Item& other) { return !Same(other, It()); });
+}
+
 // "de-fra-1": those of its values that are outside.
 Text ValuesOutside(const Item& term, const Places& places) {
   const Text key = term["key"].AsText();
@@ -94,7 +108,8 @@ void AddTopologyRules(const api::SovereignRegion& region, const RuleContext& con
        .clauses = kLocation});
   const auto names = [](const Item& term) { return term["operator"].AsText() == "In"; };
   const auto stays = [&](const Item& term) {  // all but some, or any at all, may be anywhere
-    return (names(term) && StaysInside(term, places)) || (!names(term) && !IsPlace(term));
+    return (names(term) && (StaysInside(term, places) || IsOfZoneRedundantDisk(term, places))) ||
+           (!names(term) && !IsPlace(term));
   };
   table.push_back(
       {.id = "RP-404",

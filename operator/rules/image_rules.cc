@@ -108,6 +108,18 @@ Rule ReleaseWaveRule(const Bool& exception) {
 // ReplicaSets and Jobs that Kubernetes creates come from a template that was checked, and their pods are checked again.
 Rule ReleaseTemplateRule() { return ReleaseWaveRule(IsControllerManager() || IsClusterController()); }
 
+Bool OperatorReplacesImage(const Item& workload) {
+  const Item labels = workload["metadata"]["labels"];
+  const Text channel = labels[api::kChannelLabel].AsText(), image = It().AsText();
+  const Item repositories = Params()["spec"]["channels"][channel];
+  const Text repository = Before(Before(If(NamesARegistry(image), After(image, "/"), image), "@"), ":");
+  // A workload may be created before its channel's first release, also if another airlock has a channel of that name.
+  const Bool may_be_early = Request()["operation"].AsText() == "CREATE" &&
+                            (!repositories.Present() || labels[api::kAirlockLabel].AsText() != "");
+  return channel != "" && labels[api::kImageWriterLabel].AsText() != "owner" &&
+         Request()["kind"]["kind"].AsText() != "Job" && (may_be_early || In(repository, repositories.AsList()));
+}
+
 void AddImageRules(const api::SovereignRegion& region, const RuleContext& context, Table& table) {
   if (!region.rules.images) return;
   const auto& images = *region.rules.images;

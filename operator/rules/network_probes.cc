@@ -41,7 +41,8 @@ Created ServiceWith(const Json& spec) {
 }
 Created BalancerWith(const Region& region, const Json& spec) {
   Created service = ServiceWith({{"type", "LoadBalancer"}, {"externalTrafficPolicy", "Local"}});
-  service.object["spec"]["loadBalancerClass"] = region.rules.network->load_balancer_classes.front();
+  if (const std::string& name = region.rules.network->load_balancer_classes.front(); !name.empty())
+    service.object["spec"]["loadBalancerClass"] = name;
   service.object["spec"].merge_patch(spec);
   return service;
 }

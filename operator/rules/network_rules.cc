@@ -1,6 +1,7 @@
 // RP-50x: nothing in a region's namespaces leads out of it.
 #include <fmt/format.h>
 
+#include <re2/re2.h>
 #include <functional>
 
 #include "operator/rules/table.h"
@@ -42,6 +43,18 @@ Text KindOf(const Item& reference, std::string_view group) {
   return If(name == "", Literal(""), name + Literal(" ")) + reference["kind"].AsText();
 }
 
+Sentence HowToChooseBalancer(std::vector<std::string> classes) {
+  const bool has_default = std::erase(classes, "") > 0;
+  Sentence remove = {"remove spec.loadBalancerClass to get the provider's default load balancer",
+                     "retirez spec.loadBalancerClass pour avoir le répartiteur par défaut du fournisseur"};
+  if (has_default && classes.empty()) return remove;
+  const Sentence set = OneOf(classes, "spec.network.loadBalancerClasses",
+                             {"set spec.loadBalancerClass to one of", "donnez à spec.loadBalancerClass l'une de"});
+  if (has_default) return {remove.en + ", or " + set.en, remove.fr + ", ou " + set.fr};
+  return {set.en + "; a Service without a class needs spec.network.allowDefaultLoadBalancer",
+          set.fr + " ; un Service sans classe demande spec.network.allowDefaultLoadBalancer"};
+}
+
 // Of the key of an annotation: whether the pattern finds it, in any case of letters, and it is not allowed.
 std::function<Bool(const Item&)> Asks(std::string_view pattern, const std::vector<std::string>& allowed) {
   return [pattern, list = Literal(allowed)](const Item& key) {
@@ -50,6 +63,11 @@ std::function<Bool(const Item&)> Asks(std::string_view pattern, const std::vecto
 }
 
 }  // namespace
+
+bool IsBalancerAnnotation(std::string_view key) {
+  static const re2::RE2 pattern(std::string("(?i)") + kBalancerAnnotation);
+  return re2::RE2::PartialMatch({key.data(), key.size()}, pattern);
+}
 
 void AddNetworkRules(const api::SovereignRegion& region, Table& table) {
   if (!region.rules.network) return;
@@ -86,8 +104,7 @@ void AddNetworkRules(const api::SovereignRegion& region, Table& table) {
        .shown = Quoted(balancer),
        .wrong = {"is no load balancer class of the region",
                  "n'est pas une classe de répartiteur de charge de la région"},
-       .fix = OneOf(network.load_balancer_classes, "spec.network.loadBalancerClasses",
-                    {"set spec.loadBalancerClass to one of", "donnez à spec.loadBalancerClass l'une de"}),
+       .fix = HowToChooseBalancer(network.load_balancer_classes),
        .clauses = kClauses});
   if (!network.load_balancer_classes.empty()) {  // without one there is no Service that could have such annotations
     const auto asks = Asks(kBalancerAnnotation, network.load_balancer_annotations);

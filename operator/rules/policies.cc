@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -142,6 +143,9 @@ struct TemplateKinds {
   std::vector<GateRequests::Resources> resources;
 };
 
+// In a rule for TemplatePolicyOf, `object` is the template, and this variable is the workload.
+constexpr std::string_view kHolder = "holder";
+
 // Asks rules for pods of templates that are new or changed.
 Policy TemplatePolicyOf(const TemplateKinds& kinds, std::vector<Rule> rules, const api::SovereignRegion& region,
                         const PolicyContext& context) {
@@ -152,6 +156,7 @@ Policy TemplatePolicyOf(const TemplateKinds& kinds, std::vector<Rule> rules, con
   for (Rule& rule : rules) {
     for (Subject& subject : rule.subjects) subject.path.insert(subject.path.begin(), path.begin(), path.end());
     rule.holds.node = Replace(Replace(rule.holds, "object", pods), "oldObject", before).node;
+    rule.holds.node = Replace(rule.holds, kHolder, Object()).node;
     if (rule.shown.node) rule.shown.node = Replace(rule.shown, "object", pods).node;
     pointers.push_back(&rule);
   }
@@ -160,6 +165,85 @@ Policy TemplatePolicyOf(const TemplateKinds& kinds, std::vector<Rule> rules, con
   Policy policy = PolicyOf(requests, pointers, region, context);
   policy.binding["spec"]["matchResources"]["objectSelector"] = OfNoWorkload();
   return policy;
+}
+
+// Whether It() violated the rule before this update too.
+Bool ViolatedBefore(const Rule& rule) {
+  const List before{Replace(SubjectsOf(rule), "object", OldObject())};
+  const Bool was_there =
+      Any(before, [&](const Item& old) { return rule.texts ? old.AsText() == It().AsText() : Same(old, It()); });
+  const Bool holds_before{Replace(rule.holds, "object", OldObject())};
+  return Request()["operation"].AsText() == "UPDATE" &&
+         (Uses(rule.holds, "object") ? was_there && !holds_before : was_there);
+}
+
+bool IsImageRule(const Rule& rule) { return rule.id.starts_with("RP-3"); }
+
+// Adds what a template may have although a pod may not.
+Rule ForEnforcedTemplate(Rule rule, const Bool& image_is_replaced, bool selector_is_added) {
+  const Text it = It().AsText();
+  Bool excused = ViolatedBefore(rule) || IsClusterController() || IsControllerManager();
+  if (IsImageRule(rule)) {
+    excused = excused || it == "auto" || it == " " || image_is_replaced;  // the placeholders of Istio and OpenShift
+    rule.fix.en += fmt::format("; if a webhook rewrites its pods, label the namespace {}=false", kCheckTemplatesLabel);
+    rule.fix.fr +=
+        fmt::format(" ; si un webhook réécrit ses pods, étiquetez l'espace de noms {}=false", kCheckTemplatesLabel);
+  }
+  // Something else may add the selector to pods, unless this update removes it.
+  if (rule.id == kSelectorRule)
+    excused = excused || (it == "" && (Truth(selector_is_added) || Request()["operation"].AsText() == "CREATE"));
+  rule.holds = rule.holds || excused;
+  return rule;
+}
+
+void ExceptNamespacesWith(std::string_view label, Policy& policy) {
+  policy.binding["spec"]["matchResources"]["namespaceSelector"]["matchExpressions"].push_back(
+      {{"key", label}, {"operator", "NotIn"}, {"values", Json::array({"false"})}});
+}
+
+// Only updates: the status of a new TenantWorkload says why its pods are denied, and nothing runs yet.
+std::optional<Policy> WorkloadImagePolicyOf(std::vector<Rule> rules, const api::SovereignRegion& region,
+                                            const PolicyContext& context) {
+  std::erase_if(rules, std::not_fn(IsImageRule));
+  if (rules.empty()) return std::nullopt;
+  const Item spec = Object()["spec"];
+  const Bool is_replaced =
+      Any(spec["containers"].AsList() + spec["initContainers"].AsList(), [](const Item& container) {
+        return container["image"].AsText() == It().AsText() &&
+               In(container["name"].AsText(), Variable(kHolder)["spec"]["update"]["images"].AsMap());
+      });
+  for (Rule& rule : rules) {
+    std::erase_if(rule.subjects, [](const Subject& one) { return one.path[1] == "ephemeralContainers"; });
+    rule = ForEnforcedTemplate(rule, is_replaced, true);
+  }
+  Policy policy =
+      TemplatePolicyOf({"workloadtemplates", {"spec", "template"}, {{api::kGroup, "*", {"tenantworkloads"}}}},
+                       std::move(rules), region, context);
+  policy.policy["spec"]["matchConstraints"]["resourceRules"][0]["operations"] = Json::array({"UPDATE"});
+  return policy;
+}
+
+std::vector<Policy> EnforcedTemplatePoliciesOf(const std::vector<TemplateKinds>& all, const std::vector<Rule>& of_pods,
+                                               const api::SovereignRegion& region, const PolicyContext& context,
+                                               bool mutates) {
+  const Bool is_replaced = context.rules.staged_releases ? OperatorReplacesImage(Variable(kHolder)) : Truth(false);
+  std::vector<Rule> rules;
+  rules.reserve(of_pods.size());
+  for (const Rule& rule : of_pods) rules.push_back(ForEnforcedTemplate(rule, is_replaced, mutates));
+  const auto selector = std::ranges::find(of_pods, std::string_view(kSelectorRule), &Rule::id);
+  std::vector<Policy> policies;
+  for (TemplateKinds kinds : all) {
+    policies.push_back(TemplatePolicyOf(kinds, rules, region, context));
+    if (mutates || selector == of_pods.end()) continue;
+    const std::string name = fmt::format("{}-selector", kinds.name);
+    kinds.name = name;
+    Policy& warning = policies.emplace_back(TemplatePolicyOf(kinds, {*selector}, region, context));
+    warning.binding["spec"]["validationActions"] = Json::array({"Warn"});
+    ExceptNamespacesWith(kAddSelectorLabel, warning);
+  }
+  if (auto policy = WorkloadImagePolicyOf(of_pods, region, context)) policies.push_back(*std::move(policy));
+  for (Policy& policy : policies) ExceptNamespacesWith(kCheckTemplatesLabel, policy);
+  return policies;
 }
 
 // Whether the request is of somebody whom the list names: CEL.
@@ -255,19 +339,21 @@ std::vector<Policy> CordonPoliciesOf(const api::SovereignRegion& region, const P
   return policies;
 }
 
-std::vector<Policy> TemplatePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context) {
+std::vector<Policy> TemplatePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context, bool mutates) {
   std::vector<Policy> policies;
-  if (region.rules.enforcement != api::RegionRules::Enforcement::kWarn) return policies;
+  if (region.rules.enforcement == api::RegionRules::Enforcement::kAudit) return policies;
   const std::vector<TemplateKinds> all = {
       {"templates",
        {"spec", "template"},
        {{"apps", "v1", {"deployments", "statefulsets", "daemonsets"}}, {"batch", "v1", {"jobs"}}}},
       {"crontemplates", {"spec", "jobTemplate", "spec", "template"}, {{"batch", "v1", {"cronjobs"}}}}};
   std::vector<Rule> rules = RulesOf(region, context.rules);
+  std::erase_if(rules,
+                [](const Rule& rule) { return rule.gate != Gate::kPods || rule.needs_request || rule.audit_only; });
+  if (region.rules.enforcement == api::RegionRules::Enforcement::kEnforce)
+    return EnforcedTemplatePoliciesOf(all, rules, region, context, mutates);
   // The selector is added to pods, once the region enforces.
-  std::erase_if(rules, [](const Rule& rule) {
-    return rule.gate != Gate::kPods || rule.needs_request || rule.audit_only || rule.id == kSelectorRule;
-  });
+  std::erase_if(rules, [](const Rule& rule) { return rule.id == kSelectorRule; });
   if (rules.empty()) return policies;
   for (const TemplateKinds& kinds : all) {
     Policy& policy = policies.emplace_back(TemplatePolicyOf(kinds, rules, region, context));
@@ -334,11 +420,12 @@ std::optional<Policy> MutationOf(const api::SovereignRegion& region, const Polic
       "{0} in object.spec.nodeSelector ? [] : "
       "[JSONPatch{{op: \"add\", path: \"/spec/nodeSelector/\" + jsonpatch.escapeKey({0}), value: {1}}}]",
       label, value);
-  Json namespaces = NamespaceSelectorOf(region, context);
-  namespaces["matchExpressions"].push_back(
-      {{"key", kAddSelectorLabel}, {"operator", "NotIn"}, {"values", Json::array({"false"})}});
-  return Mutation(region, name, "pods", {"CREATE"}, expression,
-                  {{"matchResources", {{"namespaceSelector", namespaces}, {"objectSelector", OfNoWorkload()}}}});
+  Policy policy =
+      Mutation(region, name, "pods", {"CREATE"}, expression,
+               {{"matchResources",
+                 {{"namespaceSelector", NamespaceSelectorOf(region, context)}, {"objectSelector", OfNoWorkload()}}}});
+  ExceptNamespacesWith(kAddSelectorLabel, policy);
+  return policy;
 }
 
 std::optional<Policy> DaemonSetMutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
@@ -461,8 +548,10 @@ Json ParametersOf(const api::SovereignRegion& region, const std::vector<std::str
 
 void AddReleaseParameters(const api::SovereignRegion& region, const api::ReleaseAdmission& admission,
                           Json& parameters) {
-  if (!admission.staged || !region.rules.images || !region.rules.images->require_release) return;
+  if (!admission.staged || !region.rules.images) return;
   Json& spec = parameters["spec"];
+  spec["channels"] = admission.channels;
+  if (!region.rules.images->require_release) return;
   spec["restricted"] = admission.restricted;
   spec["waves"] = admission.waves;
   spec["running"] = admission.running;

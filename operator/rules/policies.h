@@ -17,6 +17,8 @@ inline constexpr char kNamespaceName[] = "kubernetes.io/metadata.name";  // set 
 
 // "false" on a namespace: MutationOf leaves its pods alone.
 inline constexpr std::string_view kAddSelectorLabel = "rempart.dev/add-selector";
+// "false" on a namespace whose pods a webhook rewrites: Enforce mode checks only the pods, not their templates.
+inline constexpr std::string_view kCheckTemplatesLabel = "rempart.dev/check-templates";
 
 struct Policy {
   std::string name;  // of both, see api::GateObjectName
@@ -50,9 +52,11 @@ std::string TokenExpiryPolicyName(std::string_view region);
 std::vector<Policy> CordonPoliciesOf(const api::SovereignRegion& region, const PolicyContext& context,
                                      std::vector<std::string> nodes);
 
-// In a region that warns: what tells whoever applies a Deployment, StatefulSet, DaemonSet, Job or CronJob what is wrong
-// with the pods that will be made from it. Only their controllers would hear it otherwise. Refuses nothing.
-std::vector<Policy> TemplatePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context);
+// Returns the rules for pods as rules for the templates of Deployments, StatefulSets, DaemonSets, Jobs and CronJobs.
+// Otherwise only their controllers would get the answer, after they have stopped the old pods. In Warn mode they warn.
+// In Enforce mode they deny a request that adds a violation. `mutates`: the server adds the region's node selector.
+std::vector<Policy> TemplatePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context,
+                                       bool mutates = true);
 // RP-304 for pod templates. Controllers may replace the pods of a withdrawn release, so new workloads with its images
 // must be denied before a controller sees them.
 std::vector<Policy> ReleasePoliciesOf(const api::SovereignRegion& region, const PolicyContext& context);

@@ -62,6 +62,9 @@ inline constexpr std::array<std::string_view, 3> kNameTargets = {"external-dns.k
                                                                  "external-dns.kubernetes.io/target-from",
                                                                  "external-dns.alpha.kubernetes.io/target"};
 
+// Whether a load balancer's Service needs this key in spec.network.loadBalancerAnnotations (RP-504).
+bool IsBalancerAnnotation(std::string_view key);
+
 // Which requests a gate sees.
 struct GateRequests {
   std::string_view name;  // of the policy: "<region>.<name>.rempart.dev"

@@ -251,6 +251,8 @@ Json ValidationOf(const Rule& rule, const Bool& free, api::RegionRules::Language
 
 }  // namespace
 
+List SubjectsOf(const Rule& rule) { return ValuesOf(rule); }
+
 Json ValidationsOf(const Rules& rules, const Bool& free, const api::SovereignRegion& region) {
   const std::string holds = OrFree(AllHold(rules), free);
   const bool says_the_same = rules.size() == 1 && IsConstant(*rules.front());

@@ -17,6 +17,9 @@
 
 namespace rempart::rules {
 
+// Returns the values of `object` that a rule with subjects is evaluated on.
+List SubjectsOf(const Rule& rule);
+
 // The `matchConditions` and `validations` of a ValidatingAdmissionPolicy's spec: of rules of one gate, of which `free`
 // requests are asked nothing. A validation a rule, and no condition, where one expression of them all would be too long
 // for the server, or asks of the namespace, which a condition is not told of. Pure; any thread.

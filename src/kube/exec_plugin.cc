@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -49,13 +50,13 @@ Result<Pipe> MakePipe() {
 }
 
 // Our environment, with the plugin's variables and KUBERNETES_EXEC_INFO in place of ours of the same name.
-std::vector<std::string> MakeEnvironment(const ExecPlugin& plugin, const std::string& exec_info_json) {
+std::vector<std::string> MakeEnvironment(const ExecPlugin& plugin, const std::string& exec_info_json, bool inherits) {
   std::vector<std::string> variables;
   const auto set = [&](const std::string& name, const std::string& value) {
     std::erase_if(variables, [&](const std::string& v) { return v.starts_with(name + "="); });
     variables.push_back(name + "=" + value);
   };
-  for (char** v = environ; v != nullptr && *v != nullptr; ++v) variables.emplace_back(*v);
+  for (char** v = environ; inherits && v != nullptr && *v != nullptr; ++v) variables.emplace_back(*v);
   for (const auto& [name, value] : plugin.env) set(name, value);
   set(kExecInfo, exec_info_json);
   return variables;
@@ -77,7 +78,7 @@ Result<pid_t> Spawn(const ExecPlugin& plugin, const std::string& exec_info_json,
   if (command.find('/') != std::string::npos && !command.starts_with('/')) command = plugin.directory + "/" + command;
   std::vector<std::string> args = {command};
   args.insert(args.end(), plugin.args.begin(), plugin.args.end());
-  std::vector<std::string> env = MakeEnvironment(plugin, exec_info_json);
+  std::vector<std::string> env = MakeEnvironment(plugin, exec_info_json, limits.inherits_environment);
 
   Result<Pipe> in = MakePipe();
   if (!in) return Fail(std::move(in.error()));
@@ -111,6 +112,8 @@ Result<pid_t> Spawn(const ExecPlugin& plugin, const std::string& exec_info_json,
       ::posix_spawnp(&pid, command.c_str(), &files, &attributes, Pointers(args).data(), Pointers(env).data());
   posix_spawn_file_actions_destroy(&files);
   posix_spawnattr_destroy(&attributes);
+  if (const rlimit memory{limits.memory_bytes, limits.memory_bytes}; error == 0 && limits.memory_bytes > 0)
+    ::prlimit(pid, RLIMIT_DATA, &memory, nullptr);  // fails only if it has ended, or has a lower limit
   if (error == 0) return pid;
   const std::string text = "cannot be started: " + ErrnoText(error);
   if (error == EAGAIN || error == ENOMEM || error == EMFILE || error == ENFILE) return Fail(Error::Transient(text));

@@ -20,6 +20,8 @@ struct ExecLimits {
   bool asks = false;    // gets our standard input
   std::string input{};  // or else this, of at most PIPE_BUF bytes
   std::string name{};   // begins each error; "credential plugin COMMAND" if empty
+  bool inherits_environment = true;
+  std::size_t memory_bytes = 0;  // RLIMIT_DATA; 0 for ours
 };
 
 // The plugin's standard output. Blocks. A plugin that is too slow or says too much is killed, with what it has started.

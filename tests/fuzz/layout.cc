@@ -1,4 +1,4 @@
-// Manifests, and archives of images. Whatever an archive gives under a digest has that digest.
+// Manifests, and archives of images and charts. Whatever an archive gives under a digest has that digest.
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -7,6 +7,7 @@
 
 #include "src/base/hex.h"
 #include "src/crypto/digest.h"
+#include "src/oci/layout/chart_archive.h"
 #include "src/oci/layout/layout_archive.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -14,6 +15,8 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rempart;
   if (const auto parsed = oci::ParseManifest({"", "", std::string(fuzz::Text(data, size))}))
     for (const oci::Blob& blob : parsed->blobs) fuzz::Must(IsSha256Digest(blob.digest), "a blob is named by a digest");
+  if (const auto files = oci::ReadChartArchive(fuzz::Text(data, size)))
+    fuzz::Must(files->size() <= size, "a chart has no more files than bytes");
   static const int fd = memfd_create("archive", MFD_CLOEXEC);
   fuzz::Must(ftruncate(fd, 0) == 0 && std::cmp_equal(pwrite(fd, data, size, 0), size), "the file is written");
   const auto source = oci::OpenLayoutArchive("/proc/self/fd/" + std::to_string(fd));

@@ -606,12 +606,42 @@ spec:
                 - trustedRoot
                 type: object
               source:
-                description: What the receiver copies into the quarantine. Changing it keeps approvals valid.
+                description: What the receiver copies into the quarantine. Changing it keeps approvals valid, except for a chart's review settings.
                 properties:
                   channels:
                     description: A release is the same version on each image of a channel.
                     items:
                       properties:
+                        chart:
+                          description: The Helm chart of each release. Its tags are the channel's versions.
+                          properties:
+                            apiVersions:
+                              description: Further APIs that the chart sees in .Capabilities, such as monitoring.coreos.com/v1.
+                              items:
+                                maxLength: 320
+                                pattern: ^[a-z0-9][A-Za-z0-9./-]*$
+                                type: string
+                              maxItems: 100
+                              type: array
+                              x-kubernetes-list-type: set
+                            releaseName:
+                              description: The Helm release name that approvers render it with. The chart's name if unset.
+                              maxLength: 53
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              type: string
+                            repository:
+                              description: Its repository, without the registry's host, such as acme/charts/web.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                              type: string
+                            values:
+                              description: The values that approvers render it with. A change needs new approvals.
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          required:
+                          - repository
+                          type: object
                         images:
                           description: The images of each release.
                           items:
@@ -627,6 +657,12 @@ spec:
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                                type: string
+                              tagFrom:
+                                description: With a chart, whether the image's tag is the chart's version or its appVersion. version if unset.
+                                enum:
+                                - version
+                                - appVersion
                                 type: string
                               tagPattern:
                                 description: Replaces the channel's tagPattern for this image.

@@ -171,6 +171,11 @@ spec:
                 maxItems: 100
                 type: array
                 x-kubernetes-list-type: set
+              helmRevision:
+                description: Set by Rempart's chart. An update that lowers it is a helm rollback, which may remove allow-lists without naming them in unrestricted.
+                format: int32
+                minimum: 1
+                type: integer
               hosting:
                 description: Where the nodes are, and what happens when one leaves.
                 properties:
@@ -488,6 +493,9 @@ spec:
               network:
                 description: Where tenants' Services may send traffic. Unrestricted if unset.
                 properties:
+                  allowDefaultLoadBalancer:
+                    description: Whether a LoadBalancer Service may have no class, which selects the cloud provider's own load balancer.
+                    type: boolean
                   allowExternalName:
                     default: false
                     description: Whether a Service may be of type ExternalName.
@@ -596,7 +604,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   loadBalancerClasses:
-                    description: Classes that a LoadBalancer Service may use. If empty, such Services are denied.
+                    description: Classes that a LoadBalancer Service may name.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -873,91 +881,91 @@ spec:
             - fieldPath: .access.admins
               message: removing the last entry would leave the region and its namespaces to RBAC alone; list group:system:masters to allow no one else, or add access.admins to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?access.?admins.orValue([])) == 0 || !has(self.access) || size(self.?access.?admins.orValue([])) > 0 || has(self.unrestricted) && 'access.admins' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?access.?admins.orValue([])) == 0 || !has(self.access) || size(self.?access.?admins.orValue([])) > 0 || has(self.unrestricted) && 'access.admins' in self.unrestricted
             - fieldPath: .access.exec
               message: removing the last entry would let everyone whom RBAC allows exec into pods; write [nobody] to allow no one, or add access.exec to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?access.?exec.orValue([])) == 0 || !has(self.access) || size(self.?access.?exec.orValue([])) > 0 || has(self.unrestricted) && 'access.exec' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?access.?exec.orValue([])) == 0 || !has(self.access) || size(self.?access.?exec.orValue([])) > 0 || has(self.unrestricted) && 'access.exec' in self.unrestricted
             - fieldPath: .access.nodeIdentity
               message: removing the last entry would let everyone whom RBAC allows change a node's location; list group:system:masters to allow no one else, or add access.nodeIdentity to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?access.?nodeIdentity.orValue([])) == 0 || !has(self.access) || size(self.?access.?nodeIdentity.orValue([])) > 0 || has(self.unrestricted) && 'access.nodeIdentity' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?access.?nodeIdentity.orValue([])) == 0 || !has(self.access) || size(self.?access.?nodeIdentity.orValue([])) > 0 || has(self.unrestricted) && 'access.nodeIdentity' in self.unrestricted
             - fieldPath: .access.nodeProxy
               message: removing the last entry would let everyone whom RBAC allows use nodes/proxy; write [nobody] to allow no one, or add access.nodeProxy to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?access.?nodeProxy.orValue([])) == 0 || !has(self.access) || size(self.?access.?nodeProxy.orValue([])) > 0 || has(self.unrestricted) && 'access.nodeProxy' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?access.?nodeProxy.orValue([])) == 0 || !has(self.access) || size(self.?access.?nodeProxy.orValue([])) > 0 || has(self.unrestricted) && 'access.nodeProxy' in self.unrestricted
             - fieldPath: .images.registries
               message: removing the last entry would allow every registry; write [none.invalid] to allow none, or add images.registries to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?images.?registries.orValue([])) == 0 || !has(self.images) || size(self.?images.?registries.orValue([])) > 0 || has(self.unrestricted) && 'images.registries' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?images.?registries.orValue([])) == 0 || !has(self.images) || size(self.?images.?registries.orValue([])) > 0 || has(self.unrestricted) && 'images.registries' in self.unrestricted
             - fieldPath: .storage.classes
               message: removing the last entry would allow every storage class; write [none.invalid] to allow none, or add storage.classes to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?storage.?classes.orValue([])) == 0 || !has(self.storage) || size(self.?storage.?classes.orValue([])) > 0 || has(self.unrestricted) && 'storage.classes' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?storage.?classes.orValue([])) == 0 || !has(self.storage) || size(self.?storage.?classes.orValue([])) > 0 || has(self.unrestricted) && 'storage.classes' in self.unrestricted
             - fieldPath: .storage.provisioners
               message: removing the last entry would allow every provisioner; write [none.invalid] to allow none, or add storage.provisioners to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?storage.?provisioners.orValue([])) == 0 || !has(self.storage) || size(self.?storage.?provisioners.orValue([])) > 0 || has(self.unrestricted) && 'storage.provisioners' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?storage.?provisioners.orValue([])) == 0 || !has(self.storage) || size(self.?storage.?provisioners.orValue([])) > 0 || has(self.unrestricted) && 'storage.provisioners' in self.unrestricted
             - fieldPath: .network.ranges
               message: removing the last entry would allow every address; write [0.0.0.0/32] to allow none, or add network.ranges to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?network.?ranges.orValue([])) == 0 || !has(self.network) || size(self.?network.?ranges.orValue([])) > 0 || has(self.unrestricted) && 'network.ranges' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?network.?ranges.orValue([])) == 0 || !has(self.network) || size(self.?network.?ranges.orValue([])) > 0 || has(self.unrestricted) && 'network.ranges' in self.unrestricted
             - fieldPath: .storage.snapshotClasses
               message: removing the list would allow every snapshot class; write [] (with server-side apply, [none.invalid]) to allow none, or add storage.snapshotClasses to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?storage.?snapshotClasses.orValue([])) == 0 || !has(self.storage) || has(self.storage.snapshotClasses) || has(self.unrestricted) && 'storage.snapshotClasses' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?storage.?snapshotClasses.orValue([])) == 0 || !has(self.storage) || has(self.storage.snapshotClasses) || has(self.unrestricted) && 'storage.snapshotClasses' in self.unrestricted
             - fieldPath: .network.ingressClasses
               message: removing the list would allow every Ingress class; write [] (with server-side apply, [none.invalid]) to allow none, or add network.ingressClasses to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?network.?ingressClasses.orValue([])) == 0 || !has(self.network) || has(self.network.ingressClasses) || has(self.unrestricted) && 'network.ingressClasses' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?network.?ingressClasses.orValue([])) == 0 || !has(self.network) || has(self.network.ingressClasses) || has(self.unrestricted) && 'network.ingressClasses' in self.unrestricted
             - fieldPath: .network.gatewayClasses
               message: removing the list would allow every Gateway class; write [] (with server-side apply, [none.invalid]) to allow none, or add network.gatewayClasses to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?network.?gatewayClasses.orValue([])) == 0 || !has(self.network) || has(self.network.gatewayClasses) || has(self.unrestricted) && 'network.gatewayClasses' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?network.?gatewayClasses.orValue([])) == 0 || !has(self.network) || has(self.network.gatewayClasses) || has(self.unrestricted) && 'network.gatewayClasses' in self.unrestricted
             - fieldPath: .network.hosts
               message: removing the list would allow redirects to every host; write [] (with server-side apply, [none.invalid]) to allow none, or add network.hosts to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?network.?hosts.orValue([])) == 0 || !has(self.network) || has(self.network.hosts) || has(self.unrestricted) && 'network.hosts' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?network.?hosts.orValue([])) == 0 || !has(self.network) || has(self.network.hosts) || has(self.unrestricted) && 'network.hosts' in self.unrestricted
             - fieldPath: .network.egress
               message: removing the list would allow every destination; write [] to allow none, or add network.egress to spec.unrestricted
               reason: FieldValueForbidden
-              rule: size(oldSelf.?network.?egress.orValue([])) == 0 || !has(self.network) || has(self.network.egress) || has(self.unrestricted) && 'network.egress' in self.unrestricted
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?network.?egress.orValue([])) == 0 || !has(self.network) || has(self.network.egress) || has(self.unrestricted) && 'network.egress' in self.unrestricted
             - fieldPath: .hosting.locations
               message: removing the last entry would allow every confirmed location of the profile; keep a location, or add hosting.locations to spec.unrestricted
               reason: FieldValueForbidden
-              rule: '!has(oldSelf.hosting.locations) || has(self.hosting.locations) || !has(oldSelf.hosting.profile) || !has(self.hosting.profile) || self.hosting.profile != oldSelf.hosting.profile || has(self.unrestricted) && ''hosting.locations'' in self.unrestricted'
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || !has(oldSelf.hosting.locations) || has(self.hosting.locations) || !has(oldSelf.hosting.profile) || !has(self.hosting.profile) || self.hosting.profile != oldSelf.hosting.profile || has(self.unrestricted) && 'hosting.locations' in self.unrestricted
             - fieldPath: .keys.providers
               message: removing the last entry would allow every provider; remove allowedStores too to allow none, or add keys.providers to spec.unrestricted
               reason: FieldValueForbidden
-              rule: '!oldSelf.?keys.?providers.hasValue() || size(self.?keys.?allowedStores.orValue([])) == 0 || self.keys.externalStores == ''Allow'' || has(self.keys.providers) || has(self.unrestricted) && ''keys.providers'' in self.unrestricted'
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || !oldSelf.?keys.?providers.hasValue() || size(self.?keys.?allowedStores.orValue([])) == 0 || self.keys.externalStores == 'Allow' || has(self.keys.providers) || has(self.unrestricted) && 'keys.providers' in self.unrestricted
             - fieldPath: .keys.providers
               message: removing a provider's last address would allow every address; remove the provider to allow none, or add keys.providers.addresses to spec.unrestricted
               reason: FieldValueForbidden
-              rule: '!oldSelf.?keys.?providers.hasValue() || !self.?keys.?providers.hasValue() || self.keys.providers.all(now, has(now.addresses) || !oldSelf.keys.providers.exists(old, old.name == now.name && has(old.addresses))) || has(self.unrestricted) && ''keys.providers.addresses'' in self.unrestricted'
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || !oldSelf.?keys.?providers.hasValue() || !self.?keys.?providers.hasValue() || self.keys.providers.all(now, has(now.addresses) || !oldSelf.keys.providers.exists(old, old.name == now.name && has(old.addresses))) || has(self.unrestricted) && 'keys.providers.addresses' in self.unrestricted
             - fieldPath: .network.egress
               message: removing a destination's last port would allow every port; remove the destination to allow none, or add network.egress.ports to spec.unrestricted
               reason: FieldValueForbidden
-              rule: '!oldSelf.?network.?egress.hasValue() || !self.?network.?egress.hasValue() || self.network.egress.all(now, has(now.ports) || oldSelf.network.egress.exists(old, old.cidr == now.cidr && !has(old.ports)) || !oldSelf.network.egress.exists(old, old.cidr == now.cidr && has(old.ports))) || has(self.unrestricted) && ''network.egress.ports'' in self.unrestricted'
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || !oldSelf.?network.?egress.hasValue() || !self.?network.?egress.hasValue() || self.network.egress.all(now, has(now.ports) || oldSelf.network.egress.exists(old, old.cidr == now.cidr && !has(old.ports)) || !oldSelf.network.egress.exists(old, old.cidr == now.cidr && has(old.ports))) || has(self.unrestricted) && 'network.egress.ports' in self.unrestricted
             - fieldPath: .access
               message: removing the section, as server-side apply does with its last entry, would switch its rules off; keep an entry that matches nothing, like nobody in exec, or add access to spec.unrestricted
               reason: FieldValueForbidden
-              rule: has(self.access) || !has(oldSelf.access) || has(self.unrestricted) && 'access' in self.unrestricted || size(oldSelf.access.?admins.orValue([])) == 0 && size(oldSelf.access.?exec.orValue([])) == 0 && size(oldSelf.access.?nodeIdentity.orValue([])) == 0
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || has(self.access) || !has(oldSelf.access) || has(self.unrestricted) && 'access' in self.unrestricted || size(oldSelf.access.?admins.orValue([])) == 0 && size(oldSelf.access.?exec.orValue([])) == 0 && size(oldSelf.access.?nodeIdentity.orValue([])) == 0
             - fieldPath: .images
               message: removing the section, as server-side apply does with its last entry, would switch its rules off; keep an entry that matches nothing, like none.invalid, or add images to spec.unrestricted
               reason: FieldValueForbidden
-              rule: has(self.images) || !has(oldSelf.images) || has(self.unrestricted) && 'images' in self.unrestricted || size(oldSelf.images.?registries.orValue([])) == 0 && size(oldSelf.images.?released.orValue([])) == 0
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || has(self.images) || !has(oldSelf.images) || has(self.unrestricted) && 'images' in self.unrestricted || size(oldSelf.images.?registries.orValue([])) == 0 && size(oldSelf.images.?released.orValue([])) == 0
             - fieldPath: .keys
               message: removing the section, as server-side apply does with its last entry, would switch its rules off; keep an entry that matches nothing, like none.invalid, or add keys to spec.unrestricted
               reason: FieldValueForbidden
-              rule: has(self.keys) || !has(oldSelf.keys) || has(self.unrestricted) && 'keys' in self.unrestricted || size(oldSelf.keys.?allowedStores.orValue([])) == 0 && size(oldSelf.keys.?providers.orValue([])) == 0 && size(oldSelf.keys.?allowedKeys.orValue([])) == 0
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || has(self.keys) || !has(oldSelf.keys) || has(self.unrestricted) && 'keys' in self.unrestricted || size(oldSelf.keys.?allowedStores.orValue([])) == 0 && size(oldSelf.keys.?providers.orValue([])) == 0 && size(oldSelf.keys.?allowedKeys.orValue([])) == 0
             - fieldPath: .network
               message: removing the section, as server-side apply does with its last entry, would switch its rules off; keep an entry that matches nothing, like none.invalid, or add network to spec.unrestricted
               reason: FieldValueForbidden
-              rule: has(self.network) || !has(oldSelf.network) || has(self.unrestricted) && 'network' in self.unrestricted || size(oldSelf.network.?loadBalancerClasses.orValue([])) == 0 && size(oldSelf.network.?ranges.orValue([])) == 0 && size(oldSelf.network.?loadBalancerAnnotations.orValue([])) == 0 && size(oldSelf.network.?ingressClasses.orValue([])) == 0 && size(oldSelf.network.?gatewayClasses.orValue([])) == 0 && size(oldSelf.network.?ingressAnnotations.orValue([])) == 0 && size(oldSelf.network.?hosts.orValue([])) == 0 && size(oldSelf.network.?podNetworks.orValue([])) == 0 && size(oldSelf.network.?egress.orValue([])) == 0
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || has(self.network) || !has(oldSelf.network) || has(self.unrestricted) && 'network' in self.unrestricted || size(oldSelf.network.?loadBalancerClasses.orValue([])) == 0 && size(oldSelf.network.?ranges.orValue([])) == 0 && size(oldSelf.network.?loadBalancerAnnotations.orValue([])) == 0 && size(oldSelf.network.?ingressClasses.orValue([])) == 0 && size(oldSelf.network.?gatewayClasses.orValue([])) == 0 && size(oldSelf.network.?ingressAnnotations.orValue([])) == 0 && size(oldSelf.network.?hosts.orValue([])) == 0 && size(oldSelf.network.?podNetworks.orValue([])) == 0 && size(oldSelf.network.?egress.orValue([])) == 0
             - fieldPath: .storage
               message: removing the section, as server-side apply does with its last entry, would switch its rules off; keep an entry that matches nothing, like none.invalid, or add storage to spec.unrestricted
               reason: FieldValueForbidden
-              rule: has(self.storage) || !has(oldSelf.storage) || has(self.unrestricted) && 'storage' in self.unrestricted || size(oldSelf.storage.?classes.orValue([])) == 0 && size(oldSelf.storage.?provisioners.orValue([])) == 0 && size(oldSelf.storage.?inlineDrivers.orValue([])) == 0 && size(oldSelf.storage.?snapshotClasses.orValue([])) == 0
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || has(self.storage) || !has(oldSelf.storage) || has(self.unrestricted) && 'storage' in self.unrestricted || size(oldSelf.storage.?classes.orValue([])) == 0 && size(oldSelf.storage.?provisioners.orValue([])) == 0 && size(oldSelf.storage.?inlineDrivers.orValue([])) == 0 && size(oldSelf.storage.?snapshotClasses.orValue([])) == 0
             - fieldPath: .unrestricted
               message: names an allow-list or a section that is set; remove its name from spec.unrestricted
               reason: FieldValueForbidden

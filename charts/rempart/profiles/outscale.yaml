@@ -10,9 +10,9 @@ spec:
   state: Live
   locations:
   - region: eu-west-2
-    zones: [eu-west-2a, eu-west-2b]
+    zones: [eu-west-2a, eu-west-2b, eu-west-2c]
     country: FR
-    providerIDPattern: ^aws:///eu-west-2[ab]/i-
+    providerIDPattern: ^aws:///eu-west-2[abc]/i-
     source: the provider's own names of its region and subregions, and the code of its cloud controller
   - region: cloudgouv-eu-west-1
     zones: [cloudgouv-eu-west-1a]

@@ -190,10 +190,10 @@ rules:
 - apiGroups: [rempart.dev]
   resources: [releases, releaseapprovals]
   verbs: [delete]
-# The images that are due in a namespace. Server-side apply names its object, so create is limited to that name too.
+# The images that are due in a namespace. Server-side apply names its object, so create is limited to these names too.
 - apiGroups: [""]
   resources: [configmaps]
-  resourceNames: [rempart-images]
+  resourceNames: [rempart-images, rempart-variables]
   verbs: [list, watch, create, patch]
 # Their children, also deleted when a workload changes its kind.
 - apiGroups: [apps]

@@ -115,7 +115,8 @@ Evaluation Evaluate(const ImageEvidence& evidence, const api::EvidencePolicy& po
   const Selection selection{evidence, terms, PlatformsToCheck(evidence, policy)};
   Evaluation evaluation;
   evaluation.checks.push_back(CheckSignature(selection));
-  if (selection.platforms.empty()) return evaluation;
+  // A chart has no packages. Approvers review what it renders instead.
+  if (selection.platforms.empty() || evidence.is_chart) return evaluation;
   if (policy.needs_sbom) evaluation.checks.push_back(CheckSbom(selection));
   if (!policy.builders.empty()) evaluation.checks.push_back(CheckProvenance(selection, policy));
   if (policy.vulnerabilities)

@@ -40,6 +40,8 @@ struct ImageEvidence {
   std::set<std::string> unusable_signatures{}, unusable_attestations{};  // for airlock::ListUnusable
   bool is_unsigned = false;                                              // the airlock accepts it without a signature
   std::string tag{}, registry{};                                         // see VexSubject
+  bool is_chart = false;                                                 // the release's spec.chart
+  bool has_chart_layer = false;
 };
 
 enum class Verdict { kPassed, kError, kFailed };  // the worst last

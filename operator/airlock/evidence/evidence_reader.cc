@@ -13,6 +13,7 @@
 #include "operator/airlock/rollout/version.h"
 #include "src/base/json.h"
 #include "src/oci/copy.h"
+#include "src/oci/helm_chart.h"
 
 namespace rempart::evidence {
 namespace {
@@ -82,7 +83,11 @@ Status EvidenceReader::Read(oci::Registry& registry, const std::stop_token& stop
                .digest = image_.digest,
                .is_unsigned = airlock_->IsUnsigned(image_.repository),
                .tag = tag_,
-               .registry = SupplierRegistryOf(*airlock_)};
+               .registry = SupplierRegistryOf(*airlock_),
+               .is_chart = image_.is_chart(),
+               .has_chart_layer = std::ranges::any_of(graph_.nodes, [](const oci::GraphNode& one) {
+                 return one.role == Role::kImage && oci::HasChartLayer(one.parsed);
+               })};
   for (const oci::GraphNode& node : graph_.nodes)
     if (node.role == Role::kImage && !node.parsed.is_index)
       evidence_.platforms.push_back({node.platform, node.manifest.digest, node.parsed.blobs.front().digest});

@@ -7,7 +7,7 @@
 namespace rempart::evidence {
 
 void FindTrivyGaps(kube::View report, Statement& statement);
-// `packages`: the predicate's metadata.packages, a count by package URL type. Grype's own report has no such list.
+// `packages`: the predicate's metadata.packages, a count by Syft's package type. Grype's own report has no such list.
 void FindGrypeGaps(kube::View report, kube::View packages, Statement& statement);
 
 }  // namespace rempart::evidence

@@ -108,7 +108,8 @@ std::shared_ptr<EvaluatorController::Readers> EvaluatorController::ReadersOf(con
   std::shared_ptr<Readers>& readers = readers_[release.meta.key.name];
   if (readers && readers->of == of) return readers;
   readers = std::make_shared<Readers>(Readers{of, {}});
-  for (const api::ReleaseImage& image : release.images) readers->images.emplace_back(airlock, image, release.version);
+  for (const api::ReleaseImage& image : release.Artifacts())
+    readers->images.emplace_back(airlock, image, release.version);
   return readers;
 }
 
@@ -116,8 +117,8 @@ evidence::Evaluation EvaluatorController::Pass::Evaluate(const evidence::Terms& 
   evidence::Evaluation all;
   for (std::size_t i = 0; i < images.size(); ++i) {
     if (!reads[i]) {
-      all.checks.push_back({release.images[i].name, "signature", evidence::Verdict::kError, ReasonOf(reads[i].error()),
-                            "the quarantine cannot be read: " + reads[i].error().message});
+      all.checks.push_back({release.Artifacts()[i].name, "signature", evidence::Verdict::kError,
+                            ReasonOf(reads[i].error()), "the quarantine cannot be read: " + reads[i].error().message});
       continue;
     }
     auto one = evidence::Evaluate(images[i].evidence(), reception.evidence, terms,
@@ -187,9 +188,12 @@ Json EvaluatorController::Promote(Pass& pass, const std::set<std::string>& cited
   const auto registry = deps_.registries.Get({pass.airlock.registry, "", pass.airlock.registry_ca});
   auto copied =
       registry ? oci::CopyImages(pass.quarantine, **registry, copies, {.pin = true}, stop) : Fail(registry.error());
-  for (const oci::ImageCopy& image : copies)
-    if (Status tagged = copied ? TagWithVersion(**registry, image, pass.release.version, stop) : Status(); !tagged)
+  const std::vector<api::ReleaseImage> artifacts = pass.release.Artifacts();
+  for (std::size_t i = 0; copied && i < copies.size(); ++i) {
+    const std::string& version = artifacts[i].is_chart() ? artifacts[i].chart_version : pass.release.version;
+    if (Status tagged = TagWithVersion(**registry, copies[i], version, stop); !tagged)
       copied = Fail(std::move(tagged).error());
+  }
   if (!copied) {
     log::Warn("cannot promote the release", {{"error", copied.error()}});
     return PromotionJson("CopyFailed", copied.error().message);

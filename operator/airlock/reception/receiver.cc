@@ -11,6 +11,7 @@
 #include "operator/airlock/rollout/version.h"
 #include "src/base/hex.h"
 #include "src/base/printable.h"
+#include "src/oci/helm_chart.h"
 
 namespace rempart::reception {
 namespace {
@@ -97,7 +98,9 @@ Error SourceProblem(const char* reason, std::string message) {
 Status CheckOffered(const Receiver& receiver, const api::Release& release, const api::ReleaseImage& image) {
   // A Release that records no tag may be written by hand, for images that the supplier never had under its version.
   const auto followed = std::ranges::find(receiver.channel.images, image.repository, &api::SourceImage::repository);
-  if (followed == receiver.channel.images.end() || (image.tag.empty() && !followed->tag_pattern.empty())) return {};
+  if (followed == receiver.channel.images.end() ||
+      (image.tag.empty() && (!followed->tag_pattern.empty() || followed->kind != api::SourceImage::Kind::kImage)))
+    return {};
   const std::string tag = image.tag.empty() ? airlock::TagOfVersion(release.version) : image.tag;
   const auto digest = receiver.source.ResolveTag(image.repository, tag, receiver.stop);
   if (digest == image.digest) return {};
@@ -118,7 +121,7 @@ bool WasPromoted(const api::Release& release) {
 void ReportRebuild(const Receiver& receiver, ChannelOutcome& outcome) {
   if (receiver.state.releases.empty() || !WasPromoted(*receiver.state.releases.front())) return;
   const api::Release& newest = *receiver.state.releases.front();
-  for (const api::ReleaseImage& image : newest.images) {
+  for (const api::ReleaseImage& image : newest.Artifacts()) {
     const Status offered = CheckOffered(receiver, newest, image);
     if (offered || offered.error().reason != api::kTagMoved) continue;
     outcome.problems.push_back({newest.version, "PromotedTagMoved",
@@ -128,6 +131,17 @@ void ReportRebuild(const Receiver& receiver, ChannelOutcome& outcome) {
                                     "2.4.2-0.rebuild.1 is for a rebuilt 2.4.1"});
     return;
   }
+}
+
+Result<std::string> FindAppTag(oci::Source& source, const api::SourceImage& image, const std::string& app_version,
+                               const std::stop_token& stop) {
+  const auto tags = source.ListTags(image.repository, stop);
+  if (!tags) return Fail(tags.error());
+  if (auto tag = TagOfAppVersion(image, *tags, app_version)) return *std::move(tag);
+  return Fail(
+      Error::NotFound(fmt::format("{} has no tag for the chart's appVersion \"{}\": check the image's tagFrom, or use "
+                                  "`kubectl rempart release create`",
+                                  image.repository, Printable(app_version, 128))));
 }
 
 void AddProblem(const std::string& version, const Error& error, ChannelOutcome& outcome) {
@@ -186,12 +200,25 @@ Result<ChannelOffer> ListVersions(oci::Source& source, const api::SourceChannel&
 
 Result<std::vector<api::ReleaseImage>> ResolveVersion(oci::Source& source, const api::SourceChannel& channel,
                                                       const OfferedVersion& version, const std::stop_token& stop) {
+  using Kind = api::SourceImage::Kind;
   std::vector<api::ReleaseImage> images;
+  std::string app_version;
   for (const api::SourceImage& image : channel.images) {
-    const std::string& tag = version.tags.at(images.size());
-    auto digest = source.ResolveTag(image.repository, tag, stop);
+    auto tag = image.kind == Kind::kImageByAppVersion ? FindAppTag(source, image, app_version, stop)
+                                                      : version.tags.at(images.size());
+    auto digest = tag ? source.ResolveTag(image.repository, *tag, stop) : Fail(tag.error());
     if (!digest) return Fail(std::move(digest).error());
-    images.push_back({image.name, image.repository, *std::move(digest), tag});
+    images.push_back({image.name, image.repository, *digest, *std::move(tag)});
+    if (image.kind != Kind::kChart) continue;
+    const auto manifest = source.GetManifest(image.repository, *digest, stop);
+    const auto chart =
+        manifest ? oci::ReadHelmChart(source, image.repository, *manifest, stop) : Fail(manifest.error());
+    if (!chart) return Fail(chart.error());
+    if (!api::kVersionRule.holds(chart->version) || airlock::CompareVersions(chart->version, version.version) != 0)
+      return Fail(Error::Invalid(fmt::format("the chart {}:{} has another version than its tag: {}", image.repository,
+                                             images.back().tag, Printable(chart->version, 128))));
+    images.back().chart_version = chart->version;
+    app_version = chart->app_version;
   }
   return images;
 }
@@ -208,11 +235,11 @@ Status Receiver::ReceiveNew(const OfferedVersion& version, ChannelOutcome& outco
 
 Status Receiver::Refresh(const api::Release& release, ChannelOutcome& outcome) const {
   // A Release that somebody wrote by hand may name other repositories. The receiver's logins are not for those.
-  for (const api::ReleaseImage& image : release.images)
+  for (const api::ReleaseImage& image : release.Artifacts())
     if (std::ranges::count(channel.images, image.repository, &api::SourceImage::repository) == 0)
       return Fail(
           Error::Invalid(fmt::format("{} is not a repository of this channel in spec.source", image.repository)));
-  for (const api::ReleaseImage& image : release.images) {
+  for (const api::ReleaseImage& image : release.Artifacts()) {
     Status offered = WasPromoted(release) ? Status() : CheckOffered(*this, release, image);
     if (offered) continue;
     if (offered.error().reason == api::kTagMoved)
@@ -222,7 +249,7 @@ Status Receiver::Refresh(const api::Release& release, ChannelOutcome& outcome) c
       offered.error().message += fmt::format("; abort or delete the Release {}", release.meta.key.name);
     return offered;
   }
-  return CopyToQuarantine(*this, release.images, false, outcome);
+  return CopyToQuarantine(*this, release.Artifacts(), false, outcome);
 }
 
 ChannelOutcome Receiver::Poll() const {
@@ -232,10 +259,9 @@ ChannelOutcome Receiver::Poll() const {
     ReceiveNewest(*this, offer->versions, outcome);
   else
     AddProblem("", offer.error(), outcome);
-  const auto has_approval = [](const api::Release& one) { return !airlock::ReadRecordedApprovals(one).empty(); };
   // A repository that was deleted has no tag list, and its releases are withdrawn.
   const bool answers = offer || offer.error().kind == ErrorKind::kNotFound;
-  for (const api::ReleasePtr& release : SelectActive(state.releases, has_approval)) {
+  for (const api::ReleasePtr& release : SelectActive(state.releases)) {
     const bool may_ask = answers && outcome.retry_after == Duration::zero();
     const Status refreshed = may_ask ? Refresh(*release, outcome) : Status();
     // Suppliers delete old images, and the region has its own copy.

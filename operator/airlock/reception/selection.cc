@@ -13,6 +13,7 @@
 
 #include "operator/airlock/reception/version_range.h"
 #include "operator/airlock/release/admission.h"
+#include "operator/airlock/release/release_status.h"
 #include "operator/airlock/release/status_json.h"
 #include "operator/airlock/rollout/version.h"
 #include "operator/api/conditions.h"
@@ -72,9 +73,8 @@ TagsByVersion ReadTags(const api::SourceImage& image, const std::vector<std::str
   return versions;
 }
 
-std::string ExamplesOf(std::vector<std::string> tags) {
+std::string ExamplesOf(const std::vector<std::string>& tags) {
   constexpr std::size_t kExamples = 3;
-  std::erase_if(tags, [](const std::string& tag) { return tag.starts_with("sha256-"); });
   if (tags.empty()) return " (it has no tags)";
   return fmt::format(" (it has {})", fmt::join(std::span(tags).last(std::min(tags.size(), kExamples)), ", "));
 }
@@ -92,8 +92,12 @@ std::vector<OfferedVersion> CommonVersions(const api::SourceChannel& channel,
   if (by_image.empty()) return versions;
   for (const auto& [key, first] : by_image.front()) {
     OfferedVersion offered{first.read.version, {}};
-    for (const TagsByVersion& image : by_image)
-      if (const auto it = image.find(key); it != image.end()) offered.tags.push_back(it->second.tag);
+    for (std::size_t i = 0; i < by_image.size(); ++i) {
+      if (channel.images[i].kind == api::SourceImage::Kind::kImageByAppVersion)
+        offered.tags.emplace_back();
+      else if (const auto it = by_image[i].find(key); it != by_image[i].end())
+        offered.tags.push_back(it->second.tag);
+    }
     if (offered.tags.size() == tags.size() && IsInRange(first.read.upstream, channel.versions))
       versions.push_back(std::move(offered));
   }
@@ -101,10 +105,25 @@ std::vector<OfferedVersion> CommonVersions(const api::SourceChannel& channel,
   return versions;
 }
 
+std::optional<std::string> TagOfAppVersion(const api::SourceImage& image, const std::vector<std::string>& tags,
+                                           const std::string& app_version) {
+  if (!api::kVersionRule.holds(app_version)) return std::nullopt;
+  if (std::string tag = airlock::TagOfVersion(app_version);
+      image.tag_pattern.empty() && std::ranges::count(tags, tag) > 0)
+    return tag;
+  std::optional<VersionTag> newest;  // of its revisions
+  for (const auto& [key, one] : ReadTags(image, tags))
+    if (CompareVersions(one.read.upstream, app_version) == 0 &&
+        (!newest || IsNewer(one.read.version, newest->read.version)))
+      newest = one;
+  return newest ? std::optional(newest->tag) : std::nullopt;
+}
+
 std::string WhyNoVersion(const api::SourceChannel& channel, const std::vector<std::vector<std::string>>& tags) {
   std::vector<std::string> newest;
   for (std::size_t i = 0; i < tags.size(); ++i) {
     const api::SourceImage& image = channel.images.at(i);
+    if (image.kind == api::SourceImage::Kind::kImageByAppVersion) continue;
     const TagsByVersion versions = ReadTags(image, tags[i]);
     if (versions.empty())
       return fmt::format("no tag of {} {}{}: {} the channel's tagPattern", image.repository,
@@ -171,6 +190,8 @@ bool IsBlockedByUnsigned(const std::vector<std::string>& versions, const Channel
   return versions.size() > kNewestVersionsTried &&
          std::ranges::all_of(versions | std::views::take(kNewestVersionsTried), is_unsigned);
 }
+
+bool HasRecordedApproval(const api::Release& release) { return !airlock::ReadRecordedApprovals(release).empty(); }
 
 std::vector<api::ReleasePtr> SelectActive(const std::vector<api::ReleasePtr>& newest_first,
                                           const std::function<bool(const api::Release&)>& has_approval) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,11 +14,14 @@ namespace rempart::reception {
 // A version that every image of a channel has a tag for.
 struct OfferedVersion {
   std::string version;
-  std::vector<std::string> tags;  // of each image
+  std::vector<std::string> tags;  // of each image; "" for one that goes by the chart's appVersion
 };
 // Returns the versions in the channel's range, the newest first. `tags` has the tag list of each image.
 std::vector<OfferedVersion> CommonVersions(const api::SourceChannel& channel,
                                            const std::vector<std::vector<std::string>>& tags);
+// Returns the image's tag for a chart's appVersion, if that is a version. A tag like `latest` would move.
+std::optional<std::string> TagOfAppVersion(const api::SourceImage& image, const std::vector<std::string>& tags,
+                                           const std::string& app_version);
 // Says why CommonVersions finds none, with examples of the tags.
 std::string WhyNoVersion(const api::SourceChannel& channel, const std::vector<std::vector<std::string>>& tags);
 
@@ -40,10 +44,13 @@ std::vector<std::string> SelectNewVersions(const std::vector<std::string>& versi
 // Whether unsigned versions take up all the places that SelectNewVersions looks at.
 bool IsBlockedByUnsigned(const std::vector<std::string>& versions, const ChannelState& state);
 
+bool HasRecordedApproval(const api::Release& release);
+
 // Returns the releases whose evidence is still copied and evaluated: those in progress, the running one, and the one
 // before it. A waiting release is included only if it is among the newest ten, or has an approval.
-std::vector<api::ReleasePtr> SelectActive(const std::vector<api::ReleasePtr>& newest_first,
-                                          const std::function<bool(const api::Release&)>& has_approval);
+std::vector<api::ReleasePtr> SelectActive(
+    const std::vector<api::ReleasePtr>& newest_first,
+    const std::function<bool(const api::Release&)>& has_approval = HasRecordedApproval);
 
 // A valid object name: "web-2.4.1".
 std::string ReleaseName(const std::string& channel, const std::string& version);

@@ -127,10 +127,15 @@ api::ReleaseAdmission AdmissionPlanner::Of(const std::string& region) {
   api::ReleaseAdmission admission;
   for (const auto& airlock : stores_.airlocks.List()) admission.staged = admission.staged || airlock->region == region;
   std::set<std::string> everywhere;
-  std::map<std::string, std::vector<Restriction>> restrictions;  // by digest
+  std::map<std::pair<std::string, std::string>, api::ReleasePtr> newest;  // by airlock and channel
+  std::map<std::string, std::vector<Restriction>> restrictions;           // by digest
   for (const api::ReleasePtr& release : stores_.releases.List()) {
     if (release->released_into != region) continue;
     admission.staged = true;
+    api::ReleasePtr& latest = newest[{release->airlock, release->channel}];
+    if (!latest || CompareVersions(release->version, latest->version) > 0) latest = release;
+    for (const api::ReleaseImage& image : release->images)
+      admission.channels[release->channel].insert(image.repository);
     auto airlock = stores_.airlocks.Get({"", release->airlock});
     if (airlock && !airlock->Usable()) airlock = nullptr;
     const bool admitted = airlock && !ImagesAreWithdrawn(*release, release->state);
@@ -141,6 +146,11 @@ api::ReleaseAdmission AdmissionPlanner::Of(const std::string& region) {
         restrictions[image.digest].push_back({release, airlock, admitted});
     }
   }
+  // Helm or Flux writes the images of a release that has a chart.
+  for (const auto& [channel, release] : newest)
+    if (release->chart)
+      for (const api::ReleaseImage& image : release->images)
+        admission.channels[release->channel].erase(image.repository);
   std::set<std::string> released = everywhere;
   std::set<api::AirlockPtr> with_waves;
   Links before = std::exchange(running_[region], {});

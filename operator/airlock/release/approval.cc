@@ -22,7 +22,7 @@ constexpr const char* kExpires = "expiresAt";
 
 Json Statement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster) {
   Json subjects = Json::array();
-  for (const api::ReleaseImage& image : release.images) {
+  for (const api::ReleaseImage& image : release.Artifacts()) {
     subjects.push_back({{"name", image.name + "=" + image.repository},
                         {"digest", {{"sha256", image.digest.substr(image.digest.find(':') + 1)}}}});
   }
@@ -38,6 +38,7 @@ Json Statement(const api::Release& release, const api::Airlock& airlock, std::st
                       {"channel", release.channel},
                       {"version", release.version},
                       {"attempt", release.attempt}}}};
+  if (release.chart) statement["predicate"]["chartVersion"] = release.chart->chart_version;
   if (const auto& urgent = release.urgent)
     statement["predicate"]["urgent"] = {
         {"reason", urgent->reason}, {"soak", FormatDuration(urgent->soak)}, {"ignoreWindows", urgent->ignore_windows}};
@@ -97,14 +98,15 @@ EvaluatedApproval EvaluateOneApproval(const api::ReleaseApproval& approval, cons
 
 std::vector<std::string> UnsignedImages(const api::Release& release, const api::Airlock& airlock) {
   std::vector<std::string> names;
-  for (const api::ReleaseImage& image : release.images)
+  for (const api::ReleaseImage& image : release.Artifacts())
     if (airlock.IsUnsigned(image.repository)) names.push_back(image.name);
   return names;
 }
 
 std::string ApprovalStatement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
-                              WallTime expires, const std::optional<EvidenceTerms>& terms) {
+                              WallTime expires, const std::optional<EvidenceTerms>& terms, const Json& chart_review) {
   Json statement = Statement(release, airlock, cluster);
+  if (!chart_review.is_null()) statement["predicate"]["chartReview"] = chart_review;
   if (terms) {
     statement["predicate"]["evidence"] = terms->digests;
     if (terms->covers_gaps) statement["predicate"]["coversGaps"] = true;

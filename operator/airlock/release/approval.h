@@ -1,11 +1,12 @@
 // Builds the statement that an approver signs, and counts a release's approvals. Pure; any thread.
 //
-// The statement is an in-toto Statement v1 in a DSSE envelope: its subjects are the release's images, by name and
-// digest, its predicate https://rempart.dev/release-approval/v1 names the cluster, the airlock and its rules, the
+// The statement is an in-toto Statement v1 in a DSSE envelope: its subjects are the release's images and chart, by name
+// and digest, its predicate https://rempart.dev/release-approval/v1 names the cluster, the airlock and its rules, the
 // release with its uid, channel, version, attempt and urgency. So an approval is valid for nothing else: not for
 // another cluster, under other rules, or for a recreated release of the same name.
 #pragma once
 
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
 #include <span>
@@ -41,9 +42,11 @@ struct EvidenceTerms {
 std::vector<std::string> UnsignedImages(const api::Release& release, const api::Airlock& airlock);
 
 // The statement that approves this release, until `expires`. `cluster`: the uid of the namespace kube-system, which
-// identifies the cluster. The same input gives the same bytes, so that several can sign one envelope.
+// identifies the cluster. The same input gives the same bytes, so that several can sign one envelope. `chart_review`
+// records what the approver accepted in the chart.
 std::string ApprovalStatement(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
-                              WallTime expires, const std::optional<EvidenceTerms>& terms = std::nullopt);
+                              WallTime expires, const std::optional<EvidenceTerms>& terms = std::nullopt,
+                              const Json& chart_review = {});
 // Returns the approval's terms on release evidence, if it has any. Does not verify the signature.
 std::optional<EvidenceTerms> ReadEvidenceTerms(const api::ReleaseApproval& approval);
 

@@ -63,7 +63,7 @@ void TrimHistory(History& history) {
 std::vector<std::string> ImageNames(const api::Release& release) {
   std::vector<std::string> names;
   names.reserve(release.images.size());
-  for (const api::ReleaseImage& image : release.images) names.push_back(image.name + "=" + image.ref());
+  for (const api::ReleaseImage& image : release.Artifacts()) names.push_back(image.name + "=" + image.ref());
   std::ranges::sort(names);
   return names;
 }

@@ -1,4 +1,5 @@
 #include "operator/airlock/release/membership.h"
+#include "operator/airlock/rollout/version.h"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +10,8 @@ namespace rempart::airlock {
 namespace {
 
 // In the order of api::ChildKind.
-constexpr std::array<std::string_view, 3> kPlainPrefixes = {"deployment/", "statefulset/", "daemonset/"};
+constexpr std::array<std::string_view, api::kChildKinds> kPlainPrefixes = {"deployment/", "statefulset/", "daemonset/",
+                                                                           "job/", "cronjob/"};
 
 // A release may have several images of one repository. The container keeps the one of the name that it runs now, or
 // else gets the one of its own name.
@@ -68,13 +70,45 @@ kube::ObjectKey PlainKey(const api::Child& child) {
           std::string(kPlainPrefixes.at(static_cast<std::size_t>(child.kind))) + child.meta.key.name};
 }
 
-cache::ChildPtr FindPlain(const cache::Caches& caches, const kube::ObjectKey& key) {
-  for (std::size_t kind = 0; kind < kPlainPrefixes.size(); ++kind) {
-    if (!key.name.starts_with(kPlainPrefixes[kind])) continue;
-    auto child = caches.children[kind]->Get({key.ns, key.name.substr(kPlainPrefixes[kind].size())});
-    if (child && child->subscription) return child;
-  }
+cache::ChildPtr FindChild(const cache::Caches& caches, const kube::ObjectKey& key) {
+  for (std::size_t kind = 0; kind < kPlainPrefixes.size(); ++kind)
+    if (key.name.starts_with(kPlainPrefixes[kind]))
+      return caches.children[kind]->Get({key.ns, key.name.substr(kPlainPrefixes[kind].size())});
   return nullptr;
+}
+
+cache::ChildPtr FindPlain(const cache::Caches& caches, const kube::ObjectKey& key) {
+  auto child = FindChild(caches, key);
+  return child && child->subscription ? child : nullptr;
+}
+
+bool LabelNamesChart(std::string_view label, const api::ReleaseImage& chart, bool version_is_reused) {
+  constexpr std::size_t kFluxDigits = 12;
+  const std::size_t build = std::min(label.find('_', label.find('.')), label.size());
+  const std::string_view name = label.substr(0, build), suffix = label.substr(std::min(build + 1, label.size()));
+  std::string version = chart.chart_version.substr(chart.chart_version.starts_with('v') ? 1 : 0);
+  const std::size_t plus = std::min(version.find('+'), version.size());
+  const std::string own_suffix = version.substr(std::min(plus + 1, version.size()));
+  version.resize(plus);
+  if (!name.ends_with("-" + version) && !name.ends_with("-v" + version)) return false;
+  // Flux replaces the build metadata with the beginning of the digest.
+  if (suffix == chart.digest.substr(chart.digest.find(':') + 1, kFluxDigits)) return true;
+  return suffix == own_suffix && !version_is_reused;
+}
+
+bool ShowsChart(const kube::Labels& labels, std::string_view annotation, const api::Release& release,
+                const Stores& stores) {
+  if (!release.chart) return true;
+  const api::ReleaseImage& chart = *release.chart;
+  if (!annotation.empty()) return annotation == chart.digest;
+  const auto label = labels.find(std::string(api::kHelmChartLabel));
+  if (label == labels.end() || !LabelNamesChart(label->second, chart, false)) return false;
+  const auto reuses_version = [&](const api::ReleasePtr& other) {
+    return other->channel == release.channel && other->chart && !other->released_into.empty() &&
+           other->chart->chart_version == chart.chart_version && other->chart->digest != chart.digest &&
+           CompareVersions(other->version, release.version) < 0;
+  };
+  return LabelNamesChart(label->second, chart, std::ranges::any_of(stores.ReleasesOf(release.airlock), reuses_version));
 }
 
 std::vector<ImageMatch> MatchImages(const api::Child& child, const api::UpdateSource* update,

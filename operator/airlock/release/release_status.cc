@@ -31,8 +31,9 @@ Json OwnStatus(const api::Release& release) {
 }
 
 bool IsTrusted(const VerifyingKey& key, const api::Release& release, const api::Airlock& airlock) {
-  const auto image = std::ranges::find(release.images, key.image, &api::ReleaseImage::name);
-  return image != release.images.end() && std::ranges::any_of(airlock.signatories, [&](const api::Signatory& one) {
+  const auto artifacts = release.Artifacts();
+  const auto image = std::ranges::find(artifacts, key.image, &api::ReleaseImage::name);
+  return image != artifacts.end() && std::ranges::any_of(airlock.signatories, [&](const api::Signatory& one) {
            return one.identity.id() == key.id && one.SignsFor(image->repository);
          });
 }
@@ -232,7 +233,7 @@ std::vector<VerifyingKey> ReadRecordedKeys(const api::Release& release) {
 }
 
 bool KeysStillCount(const std::vector<VerifyingKey>& keys, const api::Release& release, const api::Airlock& airlock) {
-  return std::ranges::all_of(release.images, [&](const api::ReleaseImage& image) {
+  return std::ranges::all_of(release.Artifacts(), [&](const api::ReleaseImage& image) {
     return std::ranges::any_of(
         keys, [&](const VerifyingKey& key) { return key.image == image.name && IsTrusted(key, release, airlock); });
   });

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <re2/re2.h>
 #include <utility>
 
 namespace rempart::airlock {
@@ -14,6 +15,12 @@ Result<ImagesConfigMap> DecodeImagesConfigMap(kube::View object) {
   ImagesConfigMap map{*std::move(meta), {}};
   object["data"].ForEachMember(
       [&](std::string_view key, kube::View value) { map.data.emplace(key, value.Str().substr(0, kMaxValue)); });
+  constexpr std::size_t kMaxNamespaces = 100;
+  static const re2::RE2 entry("([a-z0-9-]{1,63})");
+  const std::string_view listed = object["metadata"]["annotations"][api::kNamespacesAnnotation].Str();
+  re2::StringPiece rest(listed.data(), listed.size());
+  for (std::string ns; map.namespaces.size() < kMaxNamespaces && re2::RE2::FindAndConsume(&rest, entry, &ns);)
+    map.namespaces.push_back(ns);
   return map;
 }
 
@@ -27,11 +34,13 @@ Stores::Stores()
     : airlocks("airlocks", api::DecodeAirlock),
       releases("releases", api::DecodeRelease),
       approvals("releaseapprovals", api::DecodeReleaseApproval),
-      config_maps("configmaps", DecodeImagesConfigMap) {
+      config_maps("configmaps", DecodeImagesConfigMap),
+      variables("variables", DecodeImagesConfigMap) {
   by_airlock_ = releases.AddIndex([](const api::Release& r, const auto& emit) { emit(r.airlock); });
   by_digest_ = releases.AddIndex([](const api::Release& r, const auto& emit) {
     if (r.released_into.empty()) return;
     for (const api::ReleaseImage& image : r.images) emit(image.digest);
+    if (r.chart) emit(ChartKey(*r.chart));
   });
   by_repository_ = releases.AddIndex([](const api::Release& r, const auto& emit) {
     for (const api::ReleaseImage& image : r.images) emit(RepositoryKey(r.airlock, r.channel, image.repository));

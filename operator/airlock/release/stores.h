@@ -11,11 +11,15 @@
 
 namespace rempart::airlock {
 
-// A ConfigMap named api::kImagesConfigMap.
+// A ConfigMap named api::kImagesConfigMap or api::kVariablesConfigMap.
 struct ImagesConfigMap {
   kube::Meta meta;
   kube::Labels data;
+  std::vector<std::string> namespaces{};  // api::kNamespacesAnnotation
 };
+
+// Stands for a release's chart in ReleasedWith. A container cannot have it as its digest.
+inline std::string ChartKey(const api::ReleaseImage& chart) { return "chart:" + chart.digest; }
 
 // Thread-safe, as its stores are.
 class Stores {
@@ -33,7 +37,7 @@ class Stores {
   kube::Store<api::Airlock> airlocks;
   kube::Store<api::Release> releases;
   kube::Store<api::ReleaseApproval> approvals;
-  kube::Store<ImagesConfigMap> config_maps;
+  kube::Store<ImagesConfigMap> config_maps, variables;
 
  private:
   int by_airlock_ = 0, by_digest_ = 0, by_repository_ = 0, by_release_ = 0, by_restored_ = 0;

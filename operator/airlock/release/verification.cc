@@ -6,7 +6,10 @@
 #include <vector>
 
 #include "operator/airlock/release/image_signature.h"
+#include "operator/airlock/rollout/version.h"
+#include "src/base/printable.h"
 #include "src/base/text.h"
+#include "src/oci/helm_chart.h"
 #include "src/oci/platforms.h"
 
 namespace rempart::airlock {
@@ -69,6 +72,17 @@ Result<std::vector<std::string>> FindSigners(const api::ReleaseImage& image,
   return Fail(ExplainNoSignature(image, all, signatories, unusable, language));
 }
 
+// A workload's label helm.sh/chart is compared with this version.
+Status CheckChart(const api::ReleaseImage& wanted, const oci::Manifest& manifest, oci::Registry& registry,
+                  const std::stop_token& stop) {
+  const auto chart = oci::ReadHelmChart(registry, wanted.repository, manifest, stop);
+  if (!chart) return Fail(Error(chart.error()).While("spec.chart"));
+  if (CompareVersions(chart->version, wanted.chart_version) == 0) return {};
+  return Fail(Error::Invalid(
+      fmt::format("the chart has the version {}, not {}: create the Release with that spec.chart.version",
+                  Printable(chart->version, 128), wanted.chart_version)));
+}
+
 // Fails if no platform can be pulled. A mirror may hold only the platforms that its cluster runs, so other missing ones
 // are returned as a note for the message.
 Result<std::string> CheckImagePlatforms(const api::ReleaseImage& image, const oci::Manifest& manifest,
@@ -91,7 +105,7 @@ Result<Verification> VerifyRelease(const api::Release& release, const api::Airlo
                                    api::Language language, std::stop_token stop) {
   std::string signers, notes;
   std::vector<VerifyingKey> keys;
-  for (const api::ReleaseImage& image : release.images) {
+  for (const api::ReleaseImage& image : release.Artifacts()) {
     const std::vector<api::Signatory> signatories = airlock.SignatoriesFor(image.repository);
     if (signatories.empty()) {
       return Verification{
@@ -105,6 +119,11 @@ Result<Verification> VerifyRelease(const api::Release& release, const api::Airlo
     if (!manifest) return Fail(manifest.error());
     const auto names = FindSigners(image, signatories, registry, language, stop);
     if (!names) return Fail(names.error());
+    if (const Status chart = image.is_chart() ? CheckChart(image, *manifest, registry, stop) : Status(); !chart) {
+      if (chart.error().kind == ErrorKind::kInvalid)
+        return Verification{Verification::kRefused, chart.error().message, true};
+      return Fail(Error::Transient(chart.error().message));
+    }
     const auto note = CheckImagePlatforms(image, *manifest, registry, language, stop);
     if (!note) return Fail(note.error());
     notes += *note;

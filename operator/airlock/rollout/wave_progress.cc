@@ -183,6 +183,7 @@ class WaveStep {
   }
 
   bool Proves(const Follower& follower) const {
+    if (follower.lacks_chart) return false;
     if (follower.idle) return rule_.allow_no_pods && follower.ReadyWith(release_);
     if (follower.ready || follower.moving || follower.obstacle != Obstacle::kNone)
       return follower.updated || Arrived(follower);
@@ -195,6 +196,7 @@ class WaveStep {
   void Count(const Follower& follower) {
     ++wave_.total;
     if (follower.ReadyWith(release_)) {
+      if (follower.lacks_chart && !wave_.soak_started) without_chart_ = true;
       ++wave_.updated;
       return;
     }
@@ -257,6 +259,13 @@ class WaveStep {
               "remove the wave",
               "la vague {} n'a aucune charge et ne prouve donc rien : donnez ses étiquettes à une charge, ou retirez "
               "la vague",
+              rule_.name);
+    } else if (without_chart_) {
+      message_ =
+          Say(in_.language,
+              "wave {} is waiting: no workload runs the release's chart. Install it in one of the wave's namespaces",
+              "la vague {} attend : aucune charge n'exécute le chart de cette version. Installez-le dans un de ses "
+              "espaces de noms",
               rule_.name);
     } else if (wave_.total == 0 || wave_.updated < wave_.total) {
       message_ = Say(in_.language, "wave {} is waiting: no workload is ready with the release",
@@ -350,6 +359,7 @@ class WaveStep {
   Deadlines& deadlines_;
   bool blocked_ = false;        // a workload is still to be waited for
   bool running_ = false;        // a workload proves the release
+  bool without_chart_ = false;  // a workload has its images, but cannot prove its chart
   std::set<std::string> slow_;  // namespaces
   std::string message_;
   std::vector<std::string> queries_;

@@ -215,6 +215,11 @@ class Round {
           WhyAborted(rolling_back ? target : nullptr, target == nullptr && std::ranges::any_of(followers_, has_it));
     const std::string waits = Say(language_, "; the rollback waits for pod ", " ; le retour arrière attend le pod ");
     one.now.message = one.now.message.substr(0, one.now.message.find(waits));
+    const std::string stays = Say(language_, "; the previous release has no chart, so roll this chart back with Helm",
+                                  " ; la version précédente n'a pas de chart : annulez celui-ci avec Helm");
+    if (one.release->has_chart && target != nullptr && !target->release->has_chart && !one.now.waves.empty() &&
+        !one.now.message.contains(stays))
+      one.now.message += stays;
     if (!is_writing && keeper != followers_.end())
       one.now.message +=
           waits + Say(language_, "{}/{} of {} ({}): delete it if its controller does not replace it",

@@ -77,6 +77,8 @@ struct Follower {
   std::string pod_failure{};           // with it: why, see api::ReadPodFailure
   // One pod's name for each release whose images its pods have, unless those images have rolled out.
   std::map<std::string, std::string> unproven_pods{};
+  bool lacks_chart =
+      false;  // a TenantWorkload with the images of `runs`, which that release's new chart did not install
 
   bool ReadyWith(const std::string& release) const { return runs == release && ready && updated; }
 };
@@ -148,6 +150,7 @@ struct Candidate {
   Progress before;                      // its status
   std::vector<MetricResult> answers{};  // results that the status may not have yet
   std::optional<api::Urgency> urgent{};
+  bool has_chart = false;
 };
 
 // A metric check whose query is due.

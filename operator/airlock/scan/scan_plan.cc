@@ -18,11 +18,10 @@ std::string SignerNameOf(const api::Airlock& airlock, const std::string& key_id)
 std::vector<api::ReleasePtr> ReleasesToScan(const api::Airlock& airlock, const std::vector<api::ReleasePtr>& releases) {
   std::set<std::string> channels;
   for (const api::ReleasePtr& release : releases) channels.insert(release->channel);
-  const auto has_approval = [](const api::Release& one) { return !airlock::ReadRecordedApprovals(one).empty(); };
   std::vector<api::ReleasePtr> selected;
   for (const std::string& channel : channels) {
     for (const api::ReleasePtr& release :
-         reception::SelectActive(reception::ReleasesOfChannel(airlock.meta.key.name, channel, releases), has_approval))
+         reception::SelectActive(reception::ReleasesOfChannel(airlock.meta.key.name, channel, releases)))
       // A release that rolled out before the airlock had a quarantine was never in it.
       if (!airlock::HasEnded(*release) || !release->promoted_under.empty()) selected.push_back(release);
   }

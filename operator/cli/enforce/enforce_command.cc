@@ -6,8 +6,11 @@
 #include <limits>
 #include <utility>
 
+#include "operator/cli/common/field_managers.h"
 #include "operator/cli/enforce/impact.h"
 #include "operator/cli/status/status.h"
+#include "src/base/json_members.h"
+#include "src/kube/list.h"
 
 namespace rempart::cli {
 namespace {
@@ -41,6 +44,18 @@ struct Evaluation {
   std::string text;
 };
 
+Status AddLaterDenials(kube::Api& api, const audit::Membership& membership, Impact& impact) {
+  for (const auto& ns : membership.namespaces) impact.AddNamespace(*ns);
+  std::vector<OnDemandPod> pods;
+  const Status listed =
+      kube::ForEachListed(api, api::kDeployments, {}, [&](kube::View one) { FindOnDemandPods(one, pods); }, {});
+  for (const OnDemandPod& pod : pods) impact.AddOnDemandPod(pod);
+  if (listed || listed.error().kind == ErrorKind::kNotFound) return {};
+  if (listed.error().kind != ErrorKind::kDenied) return listed;
+  impact.LeaveOut("pods that controllers start on demand: " + listed.error().message);
+  return {};
+}
+
 Result<Evaluation> Evaluate(const EnforceArguments& arguments, Duration timeout, const EnforceDeps& deps) {
   for (const WallTime deadline = deps.now() + timeout;; deps.pause(kPollInterval)) {
     const auto status = AwaitStatus(arguments.region, deadline - deps.now(), deps, &RegionStatus::current);
@@ -65,7 +80,8 @@ Result<Evaluation> Evaluate(const EnforceArguments& arguments, Duration timeout,
     const auto observe = [&](const auto&... seen) { impact.Add(seen...); };
     auto summary = audit::AuditNow(deps.api, *target, *setup, audit::Coverage::kBeforeEnforce, observe, deps.now());
     if (!summary) return Fail(std::move(summary.error()));
-    impact.LeaveOut(std::move(summary->left_out));
+    impact.LeaveOut(summary->left_out);
+    if (const Status later = AddLaterDenials(deps.api, *membership, impact); !later) return Fail(later.error());
     return Evaluation{target->region, target->namespaces.governed, impact.IsEmpty(),
                       impact.Describe(deps.page, arguments.all ? std::numeric_limits<int>::max() : kMaxEntries)};
   }
@@ -83,9 +99,23 @@ Status Switch(const Evaluation& evaluated, kube::Api& api) {
     return Fail(Error::Invalid("the region's spec or namespaces changed after the evaluation: run the command again"));
   const Json patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", meta.generation}},
                                   {{"op", "add"}, {"path", "/spec/enforcement"}, {"value", "Enforce"}}});
-  const auto reply = api.Patch(api::kRegions, meta.key, kube::PatchType::kJson, patch.dump(), false, {}, {},
-                               "fieldManager=kubectl-rempart");
+  const auto reply =
+      api.Patch(api::kRegions, meta.key, kube::PatchType::kJson, patch.dump(), false, {}, {}, kPluginManagerQuery);
   return reply ? Status() : Fail(Error(reply.error()));
+}
+
+// An earlier plugin set spec.enforcement under a name whose fields Flux removes. Returns a warning, or "".
+std::string KeepEnforcement(const Json& region, kube::Api& api) {
+  const Json renamed = RenamePluginManager(region);
+  if (renamed.is_null()) return {};
+  const Json patch = Json::array(
+      {{{"op", "test"}, {"path", "/metadata/generation"}, {"value", ValueAt(region, {"metadata", "generation"})}},
+       {{"op", "replace"}, {"path", "/metadata/managedFields"}, {"value", renamed}}});
+  const auto reply = api.Patch(api::kRegions, {"", TextOrEmpty(ValueAt(region, {"metadata", "name"}))},
+                               kube::PatchType::kJson, patch.dump(), false, {}, {}, kPluginManagerQuery);
+  return reply ? ""
+               : "warning: Flux would remove spec.enforcement, and an admin must run this command again: " +
+                     reply.error().message + "\n";
 }
 
 bool IsEnforcing(const RegionStatus& status) {
@@ -137,9 +167,21 @@ CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps
   const auto evaluated = Evaluate(arguments, *timeout, deps);
   if (!evaluated) return Unusable(evaluated.error().message);
   deps.show(evaluated->text);
-  if (arguments.dry_run) return {"Dry run: the region is unchanged.\n", "", evaluated->is_empty ? 0 : 1};
-  if (evaluated->region->rules.enforcement == api::RegionRules::Enforcement::kEnforce)
-    return AwaitSelfTest(arguments, *timeout, deps);
+  const auto reply = deps.api.Get(api::kRegions, {"", arguments.region}, {});
+  const auto region = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+  if (!region) return Unusable(region.error().message);
+  const auto conflict = FindGitConflict(*region, {{"spec", {{"enforcement", "Enforce"}}}});
+  if (arguments.dry_run)
+    return {"Dry run: the region is unchanged.\n", conflict ? "warning: " + conflict->message : "",
+            evaluated->is_empty ? 0 : 1};
+  if (evaluated->region->rules.enforcement == api::RegionRules::Enforcement::kEnforce) {
+    const std::string warning = KeepEnforcement(*region, deps.api);
+    CommandResult result = AwaitSelfTest(arguments, *timeout, deps);
+    result.error += warning;
+    return result;
+  }
+  // A switch could evict pods, and would last only until the next sync.
+  if (conflict && conflict->syncs) return {"", "\nThe region is unchanged. " + conflict->message, 1};
   if (!evaluated->is_empty && !arguments.yes &&
       !deps.confirm(fmt::format("\nSwitch region {} to Enforce anyway?", arguments.region)).value_or(false))
     return {"",
@@ -147,7 +189,9 @@ CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps
             1};
   if (const auto switched = Switch(*evaluated, deps.api); !switched) return Unusable(switched.error().message);
   deps.show("Set spec.enforcement to Enforce. If your manifest or Helm values set that field, change it there too.\n");
-  return AwaitSelfTest(arguments, *timeout, deps);
+  CommandResult result = AwaitSelfTest(arguments, *timeout, deps);
+  ReportGitConflict(conflict, result);
+  return result;
 }
 
 }  // namespace rempart::cli

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "operator/rules/pod_security.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
 
@@ -13,7 +14,7 @@ namespace {
 
 constexpr std::size_t kMaxNameBytes = 600, kMaxMessageBytes = 700;
 constexpr std::size_t kMaxNamed = 5;
-constexpr std::string_view kNodeNameRule = "RP-101", kStaticPodRule = "RP-105";
+constexpr std::string_view kNodeNameRule = "RP-101", kStaticPodRule = "RP-105", kNamespaceLabelRule = "RP-705";
 
 std::string Counted(std::size_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
@@ -75,6 +76,42 @@ void Impact::Add(const kube::Resource& resource, const Json& object, const std::
   if (denied && is_pod) ++denied_[workload].pods;
 }
 
+void Impact::AddOnDemandPod(const OnDemandPod& pod) {
+  const std::vector<std::string>& governed = target_.namespaces.governed;
+  if (governed.empty()) return;
+  const Json object = {{"metadata", {{"namespace", governed.front()}}},
+                       {"spec", {{"containers", Json::array({{{"name", "main"}, {"image", pod.image}}})}}}};
+  const std::string name =
+      Printable(fmt::format("{} ({} of Deployment {})", pod.purpose, pod.setting, pod.controller), kMaxNameBytes);
+  for (const rules::Violation& one :
+       audit::ObjectEvaluator(*target_.region, setup_, governed).Evaluate(rules::Gate::kPods, object))
+    if (one.rule != rules::kPodSecurityRule)  // only its image is known
+      later_[name].messages.try_emplace(one.rule, Printable(one.message, kMaxMessageBytes));
+}
+
+void Impact::AddNamespace(const api::Namespace& ns) {
+  if (std::ranges::count(target_.namespaces.governed, ns.meta.key.name) == 0) return;
+  if (namespace_rules_.empty()) namespace_rules_ = rules::RulesOf(*target_.region, setup_.context.rules);
+  const Json object = {{"metadata", {{"name", ns.meta.key.name}, {"labels", ns.labels}}}};
+  const Json request = {{"operation", "CREATE"}, {"userInfo", {{"username", "someone"}}}};
+  for (const rules::Violation& one : rules::Judge(namespace_rules_, target_.region->rules.language, Json::object(),
+                                                  {rules::Gate::kNamespace, &object, nullptr, &request}))
+    if (one.rule == kNamespaceLabelRule)
+      later_[fmt::format("Namespace {}, when its labels are applied again", ns.meta.key.name)].messages.try_emplace(
+          one.rule, Printable(one.message, kMaxMessageBytes));
+}
+
+std::string Impact::DescribeDenied(const std::map<std::string, Denied>& all, const Page& page,
+                                   std::size_t max_entries) {
+  std::string text;
+  for (const auto& [workload, denied] : all | std::views::take(static_cast<std::ptrdiff_t>(max_entries))) {
+    text += Wrapped("  ", workload + (denied.pods > 1 ? " (" + Counted(denied.pods, "pod") + ")" : ""), 4, page.width);
+    for (const auto& [rule, message] : denied.messages)
+      text += Wrapped(fmt::format("    {}  ", rule), message, 12, page.width);
+  }
+  return text + Omitted(all.size(), max_entries);
+}
+
 bool Impact::Evicts() const { return target_.region->on_loss == api::SovereignRegion::OnLoss::kEvict; }
 
 std::vector<std::string> Impact::Risks() const {
@@ -98,7 +135,7 @@ std::vector<std::string> Impact::Risks() const {
   return risks;
 }
 
-bool Impact::IsEmpty() const { return denied_.empty() && outside_.empty() && Risks().empty(); }
+bool Impact::IsEmpty() const { return denied_.empty() && later_.empty() && outside_.empty() && Risks().empty(); }
 
 std::string Impact::Describe(const Page& page, std::size_t max_entries) const {
   const auto heading = [&](std::string_view text) { return "\n" + Painted(Ink::kStrong, text, page.color) + "\n"; };
@@ -118,12 +155,10 @@ std::string Impact::Describe(const Page& page, std::size_t max_entries) const {
   }
   text += Omitted(outside_.size(), max_entries);
   if (!denied_.empty()) text += heading("Would be denied when next created or changed:");
-  for (const auto& [workload, denied] : denied_ | std::views::take(static_cast<std::ptrdiff_t>(max_entries))) {
-    text += fmt::format("  {}{}\n", workload, denied.pods > 1 ? " (" + Counted(denied.pods, "pod") + ")" : "");
-    for (const auto& [rule, message] : denied.messages)
-      text += Wrapped(fmt::format("    {}  ", rule), message, 12, page.width);
-  }
-  text += Omitted(denied_.size(), max_entries);
+  text += DescribeDenied(denied_, page, max_entries);
+  if (!later_.empty()) text += heading("Would be denied later:");
+  text += DescribeDenied(later_, page, max_entries);
+
   const std::vector<std::string> risks = Risks();
   if (!risks.empty()) text += heading("Check before you switch:");
   for (const std::string& risk : risks) text += Wrapped("  ", risk, 4, page.width);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "operator/cli/common/layout.h"
+#include "operator/cli/manifests/on_demand_pods.h"
 #include "operator/perimeter/audit/on_demand.h"
 
 namespace rempart::cli {
@@ -18,8 +19,11 @@ class Impact {
 
   // As a Tally::Observer. Pods count under the workload that owns them.
   void Add(const kube::Resource& resource, const Json& object, const std::vector<rules::Violation>& violations);
+  // Evaluates what no existing object shows: a pod that a controller starts later, and a namespace's next apply.
+  void AddOnDemandPod(const OnDemandPod& pod);
+  void AddNamespace(const api::Namespace& ns);
   // `what` could not be read, so it may hide anything.
-  void LeaveOut(std::string what) { left_out_ = std::move(what); }
+  void LeaveOut(const std::string& what) { left_out_ += (left_out_.empty() || what.empty() ? "" : "; ") + what; }
 
   // Nothing would be denied or evicted, and everything was evaluated.
   bool IsEmpty() const;
@@ -33,15 +37,19 @@ class Impact {
   };
   using PodsByNode = std::map<std::string, std::size_t>;
 
+  static std::string DescribeDenied(const std::map<std::string, Denied>& all, const Page& page,
+                                    std::size_t max_entries);
   bool Evicts() const;
   // Returns the risks that concern no single object.
   std::vector<std::string> Risks() const;
 
   const audit::AuditTarget& target_;
   const audit::AuditSetup& setup_;
+  std::vector<rules::Rule> namespace_rules_;  // built when first needed
   std::size_t objects_ = 0;
   std::map<std::string, Denied> denied_;       // by workload or object: "Deployment acme/web"
   std::map<std::string, PodsByNode> outside_;  // the same
+  std::map<std::string, Denied> later_;        // by what starts or applies it
   std::string left_out_;
 };
 

@@ -145,9 +145,15 @@ class Fixer {
     }
   }
 
+  void FixBalancerClass(std::vector<std::string> allowed) {
+    if (std::erase(allowed, "") > 0 && allowed.empty())
+      editor_.Refuse("without its class it gets the provider's load balancer, which may be public; remove it by hand");
+    SetClass("spec.loadBalancerClass", "", allowed, "");
+  }
+
   void FixNetworkClass(const Found& found, const api::RegionRules::Network& network) {
     const std::string& rule = found.violation.rule;
-    if (rule == "RP-503") SetClass("spec.loadBalancerClass", "", network.load_balancer_classes, "");
+    if (rule == "RP-503") FixBalancerClass(network.load_balancer_classes);
     if (rule == "RP-510" && network.ingress_classes)
       SetClass(found.Field(), AnnotationField(found, kOldIngressClass), *network.ingress_classes, by_.defaults.ingress);
     if (rule == "RP-511" && network.gateway_classes) SetClass(found.Field(), "", *network.gateway_classes, "");

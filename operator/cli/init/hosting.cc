@@ -161,6 +161,42 @@ class Chooser {
     return {};
   }
 
+  // Returns the zones that a profile lists for a location; empty if it does not know it.
+  std::set<std::string> ZonesOf(const api::HostingProfile& profile, const std::string& region) const {
+    std::set<std::string> zones;
+    for (const api::Location& known : profile.locations)
+      if (known.region == region && known.country == flags_.country)
+        zones.insert(known.zones.begin(), known.zones.end());
+    return zones;
+  }
+
+  // A profile that knows all these nodes adds its own checks, such as required labels, and its other zones. One offer
+  // may be built on another, as S3NS Crypt3ns is on Google Cloud: nodes do not show that, so the admin must name it.
+  std::optional<Hosting> WithProfile(const Hosting& stated) const {
+    for (Hosting& candidate : Candidates()) {
+      if (!IsAllowed(candidate)) continue;
+      const api::HostingProfile* profile = nullptr;
+      bool is_shared = false;
+      for (const api::ProfilePtr& one : evidence_.profiles) {
+        if (one->meta.key.name == candidate.profile)
+          profile = one.get();
+        else
+          is_shared = is_shared || !ZonesOf(*one, stated.locations.front().region).empty();
+      }
+      if (is_shared && flags_.profile.empty() && Counted(candidate).qualified == 0) continue;
+      candidate.locations = stated.locations;
+      Hosting counted = Counted(std::move(candidate));
+      if (counted.qualified == 0 || counted.qualified != stated.qualified) continue;
+      for (api::Location& location : counted.locations) {
+        std::set<std::string> zones = ZonesOf(*profile, location.region);
+        zones.insert(location.zones.begin(), location.zones.end());
+        location.zones.assign(zones.begin(), zones.end());
+      }
+      return counted;
+    }
+    return std::nullopt;
+  }
+
   Result<Hosting> FromFlags() const {
     if (flags_.country.empty())
       return Fail(Error::Invalid("--location needs --country: say which country it is in, like FR"));
@@ -173,14 +209,7 @@ class Chooser {
     }
     if (auto agreed = CheckAgainstProfiles(members); !agreed) return Fail(std::move(agreed.error()));
     stated = Counted(std::move(stated));
-    // A profile that knows all these nodes adds its own checks, such as required labels.
-    for (Hosting& candidate : Candidates()) {
-      if (!IsAllowed(candidate)) continue;
-      candidate.locations = stated.locations;
-      if (Hosting counted = Counted(std::move(candidate));
-          counted.qualified > 0 && counted.qualified == stated.qualified)
-        return counted;
-    }
+    if (auto with_profile = WithProfile(stated)) return *std::move(with_profile);
     if (flags_.profile.empty() && stated.qualified > 0) return stated;
     stated.profile = flags_.profile;
     const auto outside =

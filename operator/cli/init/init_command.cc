@@ -12,6 +12,7 @@
 #include "operator/api/reception.h"
 #include "operator/cli/init/setup_text.h"
 #include "operator/cli/rules/region_file.h"
+#include "src/base/clock.h"
 #include "src/manifest/for_each_object.h"
 
 namespace rempart::cli {
@@ -74,10 +75,10 @@ Status ReadPublicKeys(const std::vector<std::string>& files, std::string_view fl
 Status AddAirlock(const InitArguments& arguments, const InitDeps& deps, Setup& setup) {
   if (arguments.airlock.empty()) {
     const bool none = arguments.supplier_keys.empty() && arguments.approvers.empty() &&
-                      arguments.canary_namespaces.empty() && arguments.quorum == 0;
+                      arguments.canary_namespaces.empty() && arguments.quorum == 0 && arguments.soak.empty();
     return none ? Status()
                 : Fail(Error::Invalid(
-                      "--supplier-key, --approver, --quorum and --canary-namespace need --airlock NAME"));
+                      "--supplier-key, --approver, --quorum, --soak and --canary-namespace need --airlock NAME"));
   }
   if (!api::kRegionNameRule.holds(arguments.airlock))
     return Fail(Error::Invalid("--airlock: use up to 63 lower-case letters, digits and '-'"));
@@ -89,6 +90,8 @@ Status AddAirlock(const InitArguments& arguments, const InitDeps& deps, Setup& s
                        .registry_host = registry.substr(0, registry.find('/')),
                        .quorum = arguments.quorum,
                        .canary_namespaces = arguments.canary_namespaces};
+  if (!arguments.soak.empty()) airlock.soak = arguments.soak;
+  if (const auto soak = ParseDuration(airlock.soak); !soak) return Fail(Error(soak.error()).While("--soak"));
   Status read = ReadPublicKeys(arguments.supplier_keys, "--supplier-key", deps, airlock.suppliers);
   if (read) read = ReadPublicKeys(arguments.approvers, "--approver", deps, airlock.approvers);
   if (!read) return read;
@@ -158,9 +161,10 @@ std::string Summary(const Setup& setup, const ClusterInventory& inventory, bool 
                         fmt::join(inventory.unread, ", "));
   if (inventory.other_load_balancers > 0)
     text += fmt::format(
-        "warning: {} Services of type LoadBalancer have no class that a region can allow: `network` in the file would "
+        "warning: {} Services of type LoadBalancer have a class that a region cannot list: `network` in the file would "
         "deny them\n",
         inventory.other_load_balancers);
+  text += LaterDenialsText(setup, inventory);
   if (values && !setup.image) text += "warning: no --image was given: set the value `image` before you install\n";
   const auto& classes = inventory.storage_classes;
   if (setup.keys && classes.size() != 1 && std::ranges::none_of(classes, &ClusterInventory::Class::is_default))
@@ -208,6 +212,7 @@ CLI::App* AddInitCommand(CLI::App& app, InitArguments& arguments) {
       ->check(CLI::Range(1, 16));
   init->add_option("--canary-namespace", arguments.canary_namespaces, "A namespace that gets releases first")
       ->delimiter(',');
+  init->add_option("--soak", arguments.soak, "How long a release runs in each wave before the next; default: 1h");
   init->add_option("-o,--output", arguments.format, "values for Helm, or plain manifests")
       ->capture_default_str()
       ->check(CLI::IsMember({"values", "manifests"}));

@@ -24,7 +24,8 @@ struct InitArguments {
   bool keys = false;
   std::string airlock;
   std::vector<std::string> supplier_keys, approvers, canary_namespaces;
-  int quorum = 0;  // 0: two, or one if there is one approver
+  std::string soak;  // "": one hour
+  int quorum = 0;    // 0: two, or one if there is one approver
   std::string format = "values", out;
   bool force = false;
 };

@@ -5,15 +5,17 @@
 #include <utility>
 
 #include "operator/cli/fix/image_resolver.h"
+#include "operator/rules/rule.h"
 #include "src/kube/list.h"
 
 namespace rempart::cli {
 namespace {
 
-bool MayBeOfTenant(kube::View object) {
-  const std::string_view ns = object["metadata"]["namespace"].Str();
+bool MayBeTenantNamespace(std::string_view ns) {
   return !ns.starts_with("kube-") && !ns.starts_with("openshift-") && ns != "rempart-system";
 }
+
+bool MayBeOfTenant(kube::View object) { return MayBeTenantNamespace(object["metadata"]["namespace"].Str()); }
 
 ClusterInventory::Class ClassOf(kube::View object, kube::View driver, std::string_view default_annotation) {
   const kube::View metadata = object["metadata"];
@@ -31,12 +33,41 @@ void CountImages(kube::View pod, ClusterInventory& inventory) {
 }
 
 void CountLoadBalancer(kube::View service, ClusterInventory& inventory) {
-  if (service["spec"]["type"].Str() != "LoadBalancer" || !MayBeOfTenant(service)) return;
+  if (service["spec"]["type"].Str() != "LoadBalancer") return;
   const std::string_view name = service["spec"]["loadBalancerClass"].Str();
-  if (name.empty() || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-./") != std::string_view::npos)
+  if (name.empty()) inventory.has_default_load_balancer = true;
+  if (!MayBeOfTenant(service)) return;
+  if (name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-./") != std::string_view::npos)
     ++inventory.other_load_balancers;
-  else
+  else if (!name.empty())
     inventory.load_balancer_classes.emplace(name);
+  service["metadata"]["annotations"].ForEachMember([&](std::string_view key, kube::View /*value*/) {
+    if (rules::IsBalancerAnnotation(key)) inventory.load_balancer_annotations.emplace(key);
+  });
+}
+
+// A cloud's controller records its load balancer in the Service's annotations, and RP-504 would deny that update.
+void AddCloudLoadBalancer(const api::Node& node, ClusterInventory& inventory) {
+  static const std::map<std::string_view, std::vector<std::string>> kWritten = {
+      {"aws", {}},
+      {"azure", {}},
+      {"gce",
+       {"cloud.google.com/neg", "cloud.google.com/neg-status", "networking.gke.io/backend-service",
+        "networking.gke.io/target-pool"}},
+      {"openstack",
+       {"loadbalancer.openstack.org/load-balancer-address", "loadbalancer.openstack.org/load-balancer-id"}},
+      {"scaleway", {"service.beta.kubernetes.io/scw-loadbalancer-id"}}};
+  const auto cloud = kWritten.find(std::string_view(node.provider_id).substr(0, node.provider_id.find("://")));
+  if (cloud == kWritten.end()) return;
+  inventory.has_default_load_balancer = true;
+  inventory.load_balancer_annotations.insert(cloud->second.begin(), cloud->second.end());
+}
+
+void NotePodSecurityLabel(kube::View ns, ClusterInventory& inventory) {
+  const std::string_view name = ns["metadata"]["name"].Str();
+  if (MayBeTenantNamespace(name) &&
+      ns["metadata"]["labels"]["pod-security.kubernetes.io/enforce"].Str("restricted") != "restricted")
+    inventory.unrestricted_namespaces.emplace_back(name);
 }
 
 }  // namespace
@@ -49,6 +80,7 @@ Result<ClusterInventory> ReadInventory(kube::Api& api) {
   if (auto listed = kube::ForEachListed(api, api::kNodes, {}, add_node, {}); !listed)
     return Fail(std::move(listed.error()));
 
+  for (const api::Node& node : inventory.nodes) AddCloudLoadBalancer(node, inventory);
   const std::vector<std::pair<kube::Resource, std::function<void(kube::View)>>> optional = {
       {api::kProfiles,
        [&](kube::View object) {
@@ -65,6 +97,8 @@ Result<ClusterInventory> ReadInventory(kube::Api& api) {
              ClassOf(object, object["spec"]["controller"], "ingressclass.kubernetes.io/is-default-class"));
        }},
       {{"", "v1", "services", "Service", true}, [&](kube::View object) { CountLoadBalancer(object, inventory); }},
+      {api::kNamespaces, [&](kube::View object) { NotePodSecurityLabel(object, inventory); }},
+      {api::kDeployments, [&](kube::View object) { FindOnDemandPods(object, inventory.on_demand_pods); }},
       {api::kPods, [&](kube::View pod) { CountImages(pod, inventory); }}};
   for (const auto& [resource, add] : optional) {
     auto listed = kube::ForEachListed(api, resource, {}, add, {});

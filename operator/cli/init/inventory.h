@@ -9,6 +9,7 @@
 
 #include "operator/api/hosting_profile.h"
 #include "operator/api/observed.h"
+#include "operator/cli/manifests/on_demand_pods.h"
 #include "src/kube/api.h"
 
 namespace rempart::cli {
@@ -25,8 +26,12 @@ struct ClusterInventory {
   std::map<std::string, std::size_t> containers_by_registry;
   std::size_t containers_without_digest = 0;
   std::set<std::string> load_balancer_classes;
-  std::size_t other_load_balancers = 0;  // Services without a class, or with one that a region cannot list
-  std::vector<std::string> unread;       // resources that the user may not list
+  std::size_t other_load_balancers = 0;             // Services with a class that a region cannot list
+  bool has_default_load_balancer = false;           // a Service uses it, or the nodes are at a cloud that has one
+  std::set<std::string> load_balancer_annotations;  // in use, or written by that cloud's controller
+  std::vector<OnDemandPod> on_demand_pods;
+  std::vector<std::string> unrestricted_namespaces;  // their label has a Pod Security level below restricted
+  std::vector<std::string> unread;                   // resources that the user may not list
 };
 
 // Errors: the nodes cannot be listed, or the API server fails.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "operator/api/reception.h"
+#include "src/base/hex.h"
 #include "src/base/printable.h"
 #include "src/manifest/write_yaml.h"
 
@@ -45,7 +46,9 @@ std::string HostingText(const Hosting& hosting) {
     text += fmt::format("  # Check that your provider is {}.\n  profile: {}\n", Comment(hosting.system),
                         Value(hosting.profile));
   if (!hosting.locations.empty())
-    text += "  # These zones have nodes today. Add any other that an autoscaler may use.\n  locations:\n";
+    text +=
+        "  # The zones that have nodes today, or that the profile knows. Add any other that an autoscaler may use.\n  "
+        "locations:\n";
   for (const api::Location& location : hosting.locations) {
     text += fmt::format("  - region: {}\n    zones: {}\n    country: {}\n", Value(location.region),
                         Values(location.zones), Value(location.country));
@@ -65,6 +68,26 @@ std::vector<std::pair<std::string, std::size_t>> RegistriesInUse(const ClusterIn
   return used;
 }
 
+bool RequiresDigest(const Setup& setup, const ClusterInventory& inventory) {
+  return setup.airlock || (inventory.containers_without_digest == 0 &&
+                           !(setup.registries.empty() && RegistriesInUse(inventory).empty()));
+}
+
+// Returns the lines that add the pods' repositories to `registries`, and their digests to `released`.
+std::string OnDemandText(const Setup& setup, const ClusterInventory& inventory, std::vector<std::string> allowed) {
+  std::string repositories, digests;
+  for (const OnDemandPod& pod : inventory.on_demand_pods) {
+    const ImageName image = ParseImage(pod.image);
+    if (!IsImageReference(pod.image) || !api::kRegistryHostRule.holds(image.registry)) continue;
+    const std::string comment = Comment(fmt::format("{} (Deployment {})", pod.purpose, pod.controller));
+    if (!IsInRegistries(image, allowed) && allowed.size() < kMaxListEntries)
+      repositories += fmt::format("  - {}  # {}\n", Value(allowed.emplace_back(image.Path())), comment);
+    if (setup.airlock && IsSha256Digest(image.digest) && !digests.contains(image.digest))
+      digests += fmt::format("  - {}  # {}\n", Value(image.digest), comment);
+  }
+  return repositories + (digests.empty() ? "" : "  # These run without a release.\n  released:\n" + digests);
+}
+
 std::string ImagesText(const Setup& setup, const ClusterInventory& inventory) {
   const auto used = RegistriesInUse(inventory);
   const bool stated = !setup.registries.empty();
@@ -77,6 +100,9 @@ std::string ImagesText(const Setup& setup, const ClusterInventory& inventory) {
   for (const auto& [registry, containers] : used)
     if (std::ranges::find(setup.registries, registry) == setup.registries.end())
       text += fmt::format("  {}- {}  # containers that use it: {}\n", stated ? "# " : "", Value(registry), containers);
+  std::vector<std::string> allowed = setup.registries;
+  if (!stated) std::ranges::copy(std::views::keys(used), std::back_inserter(allowed));
+  text += OnDemandText(setup, inventory, std::move(allowed));
   if (setup.airlock)
     return text +
            "  # Only approved releases may run, and only where their wave has started.\n  requireRelease: true\n  "
@@ -107,18 +133,27 @@ std::string StorageText(const ClusterInventory& inventory) {
 std::string NetworkText(const ClusterInventory& inventory) {
   std::vector<std::string> balancers(inventory.load_balancer_classes.begin(), inventory.load_balancer_classes.end());
   balancers.resize(std::min(balancers.size(), kMaxListEntries));
-  if (inventory.ingress_classes.empty() && balancers.empty())
+  if (inventory.ingress_classes.empty() && balancers.empty() && !inventory.has_default_load_balancer)
     return "# No IngressClass was found. Restrict traffic in and out:\n# network: {ingressClasses: [my-class], egress: "
            "[{cidr: 10.0.0.0/8}]}\n";
   std::string text = "network:\n";
   if (!inventory.ingress_classes.empty())
     text += "  # Remove each class whose controller runs outside the region.\n  ingressClasses:\n" +
             ClassList(inventory.ingress_classes);
-  return text + fmt::format(
-                    "  # A tenant's Service of type LoadBalancer must name one of these.\n  loadBalancerClasses: {}\n"
-                    "  # Where pods may connect. Setting it adds a default-deny NetworkPolicy to each namespace.\n"
-                    "  # egress: [{{cidr: 10.0.0.0/8}}]\n",
-                    Values(balancers));
+  if (inventory.has_default_load_balancer)
+    text +=
+        "  # A Service of type LoadBalancer without a class gets the provider's own. Check that it runs in the "
+        "region.\n  allowDefaultLoadBalancer: true\n";
+  text += fmt::format("  # The classes that such a Service may name.\n  loadBalancerClasses: {}\n", Values(balancers));
+  if (!inventory.load_balancer_annotations.empty())
+    text +=
+        "  # In use today, or written by the provider's controller. Tenants can set them too, also to the ID of an\n"
+        "  # existing load balancer. Remove each one that can lead out of the region.\n  loadBalancerAnnotations:\n";
+  for (const std::string& key : inventory.load_balancer_annotations | std::views::take(kMaxListEntries))
+    text += fmt::format("  - {}\n", Value(key));
+  return text +
+         "  # Where pods may connect. Setting it adds a default-deny NetworkPolicy to each namespace.\n  # egress: "
+         "[{cidr: 10.0.0.0/8}]\n";
 }
 
 // `enforcement` stays unset, so that neither Helm nor server-side apply owns the field that `enforce` changes.
@@ -154,10 +189,10 @@ std::string AirlockSpec(const std::string& region, const AirlockSetup& airlock) 
   else
     text += fmt::format(
         "- name: canary\n  namespaceSelector:\n    matchExpressions:\n"
-        "    - {{key: kubernetes.io/metadata.name, operator: In, values: {}}}\n  soak: 1h\n",
-        Values(airlock.canary_namespaces));
-  return text +
-         "- name: production\n  namespaceSelector: {}\n  soak: 1h\n"
+        "    - {{key: kubernetes.io/metadata.name, operator: In, values: {}}}\n  soak: {}\n",
+        Values(airlock.canary_namespaces), Value(airlock.soak));
+  return text + "- name: production\n  namespaceSelector: {}\n  soak: " + Value(airlock.soak) +
+         "\n"
          "# To receive releases into a quarantine first, see docs/airlock-reception.md.\n";
 }
 
@@ -202,6 +237,26 @@ std::string ManifestText(std::string_view kind, const std::string& name, const s
 }
 
 }  // namespace
+
+std::string LaterDenialsText(const Setup& setup, const ClusterInventory& inventory) {
+  constexpr std::size_t kMaxNamed = 10;
+  std::string text;
+  for (const OnDemandPod& pod : inventory.on_demand_pods)
+    if (RequiresDigest(setup, inventory) && ParseImage(pod.image).digest.empty())
+      text += Comment(fmt::format("warning: Enforce will deny {}: its image has no digest.", pod.purpose)) + "\n  " +
+              Comment(fmt::format("Add one to {} of Deployment {}, and run init again.", pod.setting, pod.controller)) +
+              "\n";
+    else if (!setup.registries.empty())
+      text += Comment(fmt::format("note: Deployment {} starts pods on demand, so the file lets all tenants run:",
+                                  pod.controller)) +
+              "\n  " + Comment(pod.image) + "\n";
+  if (const auto& names = inventory.unrestricted_namespaces; !names.empty())
+    text += fmt::format(
+        "warning: in the region, Enforce will deny the Pod Security label of these namespaces, unless you lower "
+        "podSecurity: {}{}\n",
+        fmt::join(names | std::views::take(kMaxNamed), ", "), names.size() > kMaxNamed ? " and more" : "");
+  return text;
+}
 
 std::string ValuesText(const Setup& setup, const ClusterInventory& inventory) {
   std::string text =

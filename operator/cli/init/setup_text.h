@@ -21,6 +21,7 @@ struct AirlockSetup {
   std::vector<NamedKey> suppliers, approvers;
   int quorum = 1;
   std::vector<std::string> canary_namespaces;
+  std::string soak = "1h";
 };
 
 struct Setup {
@@ -32,6 +33,8 @@ struct Setup {
   std::optional<AirlockSetup> airlock;
 };
 
+// Warnings about what the region will deny later, and the file cannot allow.
+std::string LaterDenialsText(const Setup& setup, const ClusterInventory& inventory);
 // Values for the Helm chart, which include the region and the airlock.
 std::string ValuesText(const Setup& setup, const ClusterInventory& inventory);
 // The SovereignRegion and the Airlock as manifests.

@@ -96,13 +96,14 @@ class KeyDestroyer {
     if (IsGone() || IsRequestSpent()) return TooLate();
     if (!HasRequest() && key_.progress.phase.empty() && key_.observed)
       return {fmt::format("There is no request to destroy the key {}.\n", Name())};
+    const std::optional<GitConflict> conflict = key_.request_in_git;
     if (HasRequest()) {
       auto stored = WriteDestroyRequest(deps_.api, key_, nullptr);
       if (!stored && stored.error().kind == ErrorKind::kDenied) return WithdrawApproval(stored.error());
       if (!stored) return WriteFailed(stored.error());
       key_ = *std::move(stored);
     }
-    return AwaitKey("the cancellation; do not rely on it until it does", [&]() -> Outcome {
+    CommandResult result = AwaitKey("the cancellation; do not rely on it until it does", [&]() -> Outcome {
       if (IsGone()) return TooLate();
       if (HasRequest()) return Refused(Shown(key_.request.requested_by) + " has requested the destruction again");
       if (IsBackInHsm())
@@ -110,6 +111,8 @@ class KeyDestroyer {
       if (!key_.progress.phase.empty() || !key_.observed) return std::nullopt;
       return CommandResult{fmt::format("The destruction is cancelled. The key {} is no longer disabled.\n", Name())};
     });
+    ReportGitConflict(conflict, result);
+    return result;
   }
 
  private:

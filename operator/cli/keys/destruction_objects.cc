@@ -50,6 +50,7 @@ KeyToDestroy ReadKeyToDestroy(const Json& object) {
     key.last_used = std::max(key.last_used, MemberText(version, "lastUsed"));
   if (const Json& request = ValueAt(object, {"spec", "destroy"}); MemberText(request, "uid") == key.uid)
     key.request = {MemberText(request, "request"), MemberText(request, "keyUID"), MemberText(request, "requestedBy")};
+  key.request_in_git = FindGitConflict(object, {{"spec", {{"destroy", nullptr}}}});
   return key;
 }
 

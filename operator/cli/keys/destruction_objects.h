@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "operator/cli/common/field_managers.h"
 #include "src/base/json.h"
 #include "src/base/result.h"
 #include "src/kube/api.h"
@@ -30,6 +31,7 @@ struct KeyToDestroy {
   bool observed = false;  // the status is about the current spec
   Request request;        // empty unless it names this object's uid
   Progress progress;
+  std::optional<GitConflict> request_in_git{};  // a manifest has spec.destroy
 };
 KeyToDestroy ReadKeyToDestroy(const Json& object);
 Result<KeyToDestroy> GetKeyToDestroy(kube::Api& api, const kube::ObjectKey& key);

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "operator/api/tenant_key.h"
+#include "operator/cli/common/field_managers.h"
 #include "operator/cli/keys/key_view.h"
 #include "operator/cli/keys/service_outage.h"
 #include "src/base/json_members.h"
@@ -38,6 +39,7 @@ struct VersionChange {
   std::string done;     // printed once it is confirmed
   std::string warning;  // printed in any case
   std::function<bool(const Json& key)> confirmed = AppliesVersionStates;
+  std::optional<GitConflict> conflict{};
 };
 
 std::string RecentUseWarning(const Json& key, std::int64_t from, std::int64_t to, WallTime now) {
@@ -119,15 +121,34 @@ Result<VersionChange> StoreVersionChange(const KeyArguments& arguments, const Ke
     if (!key) return Fail(key.error());
     auto change = PlanVersionChange(*key, arguments, deps.clock.Now());
     if (!change) return change;
+    change->conflict = FindGitConflict(*key, change->patch);
+    change->patch = RememberGitConflict(change->conflict, change->patch);
+    if (Json renamed = RenamePluginManager(*key); !renamed.is_null())
+      change->patch["metadata"]["managedFields"] = std::move(renamed);
     change->patch["metadata"]["resourceVersion"] = ValueAt(*key, {"metadata", "resourceVersion"});
     // Strict: an outdated CRD would drop the field, and the version would stay usable.
     const auto reply =
         deps.api.Patch(api::kTenantKeys, {arguments.ns, arguments.key}, kube::PatchType::kMerge, change->patch.dump(),
-                       false, {}, {}, "fieldManager=kubectl-rempart&fieldValidation=Strict");
+                       false, {}, {}, std::string(kPluginManagerQuery) + "&fieldValidation=Strict");
     if (reply) return change;
     Error error = reply.error();
     if (error.message.contains("unknown field")) error.message += ": upgrade Rempart's CRDs";
     if (error.kind != ErrorKind::kConflict || attempt == kMaxPatchAttempts) return Fail(std::move(error));
+  }
+}
+
+CommandResult AwaitVersionChange(const VersionChange& change, Duration timeout, const KeyArguments& arguments,
+                                 const KeyCommandDeps& deps) {
+  for (const MonoTime begun = deps.clock.Mono();; (void)deps.clock.SleepFor(kVersionPoll, {})) {
+    const auto key = GetTenantKey(deps.api, {arguments.ns, arguments.key});
+    if (key && change.confirmed(*key)) return {change.done, change.warning};
+    if (deps.clock.Mono() - begun < timeout) continue;
+    const std::string why = key ? Printable(MemberText(ReadyConditionOf(*key), "message"), 1024) : key.error().message;
+    return {"",
+            fmt::format("{}error: the change is stored, but the key service has not confirmed it within {}; check "
+                        "that it runs and is upgraded (last status: {})\n",
+                        change.warning + ServiceOutageWarning(deps.api), arguments.timeout, why),
+            1};
   }
 }
 
@@ -138,17 +159,9 @@ CommandResult ChangeKeyVersions(const KeyArguments& arguments, const KeyCommandD
   if (!timeout) return Unusable("--timeout: " + timeout.error().message);
   const auto change = StoreVersionChange(arguments, deps);
   if (!change) return Unusable(change.error().message);
-  for (const MonoTime begun = deps.clock.Mono();; (void)deps.clock.SleepFor(kVersionPoll, {})) {
-    const auto key = GetTenantKey(deps.api, {arguments.ns, arguments.key});
-    if (key && change->confirmed(*key)) return {change->done, change->warning};
-    if (deps.clock.Mono() - begun < *timeout) continue;
-    const std::string why = key ? Printable(MemberText(ReadyConditionOf(*key), "message"), 1024) : key.error().message;
-    return {"",
-            fmt::format("{}error: the change is stored, but the key service has not confirmed it within {}; check "
-                        "that it runs and is upgraded (last status: {})\n",
-                        change->warning + ServiceOutageWarning(deps.api), arguments.timeout, why),
-            1};
-  }
+  CommandResult result = AwaitVersionChange(*change, *timeout, arguments, deps);
+  ReportGitConflict(change->conflict, result);
+  return result;
 }
 
 }  // namespace rempart::cli

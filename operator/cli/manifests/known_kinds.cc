@@ -124,6 +124,8 @@ std::string_view GroupIn(std::string_view api_version) {
 
 }  // namespace
 
+bool IsKubernetesGroup(std::string_view group) { return std::ranges::count(Groups(), group, &Group::name) > 0; }
+
 std::string WhyNoKind(std::string_view api_version, std::string_view kind) {
   const std::string_view group = GroupIn(api_version);
   const auto known = std::ranges::find(Groups(), group, &Group::name);

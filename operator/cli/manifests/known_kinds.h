@@ -13,6 +13,8 @@ namespace rempart::cli {
 // Kubernetes' own groups are fully known. In other groups, only a known kind in the wrong letter case is detected.
 std::string WhyNoKind(std::string_view api_version, std::string_view kind);
 
+bool IsKubernetesGroup(std::string_view group);
+
 // For a kind that makes a controller install other objects, such as HelmRelease, returns how to check those objects.
 // Returns "" for all other kinds.
 std::string_view HowToRender(std::string_view api_version, std::string_view kind);

@@ -8,14 +8,16 @@
 #include <set>
 
 #include "operator/airlock/rollout/version.h"
+#include "operator/cli/common/field_managers.h"
 #include "operator/cli/release/release_actions.h"
 #include "src/base/json_members.h"
 
 namespace rempart::cli {
 namespace {
 
-// These fields have no default, and no manifest in Git has them, so GitOps tools leave them alone.
+// These fields have no default, so GitOps tools leave them alone unless a manifest has them.
 CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+  const auto release = deps.get(arguments.name);  // pause and abort work without it
   Json spec;
   std::string said = arguments.name;
   if (arguments.action == "pause") {
@@ -25,7 +27,6 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
     spec = {{"aborted", true}};
     said += " is aborted: workloads roll back to the previous release, if there is one\n";
   } else {
-    const auto release = deps.get(arguments.name);
     if (!release) return Failed(release.error());
     const std::string state = TextAtPointer(*release, "/status/state");
     spec = {{"paused", nullptr}, {"aborted", nullptr}};
@@ -41,8 +42,12 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
       said += " is resumed\n";
     }
   }
-  if (auto patched = deps.patch(arguments.name, {{"spec", spec}}); !patched) return Failed(patched.error());
-  return {said, "", 0};
+  const auto conflict = FindGitConflict(release.value_or(Json()), {{"spec", spec}});
+  if (auto patched = deps.patch(arguments.name, RememberGitConflict(conflict, {{"spec", spec}})); !patched)
+    return Failed(patched.error());
+  CommandResult result{said, "", 0};
+  ReportGitConflict(conflict, result);
+  return result;
 }
 
 // Aborts every newer release that runs or could start.
@@ -80,19 +85,24 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
                            [&](const std::string& one) { return airlock::CompareVersions(one, arguments.to) == 0; }))
     return Failed(Error::Invalid(
         fmt::format("--to {}: give a version that has rolled out: {}", arguments.to, fmt::join(targets, ", "))));
-  std::string said;
+  CommandResult result;
+  std::string& said = result.output;
+  const Json abort = {{"spec", {{"aborted", true}}}};
   for (const Json& one : *releases) {
     const std::string name = TextAtPointer(one, "/metadata/name"), now = state(one);
     const bool may_run = now == "RolledOut" || now == "RollingOut" || now == "Paused" || now == "Waiting" ||
                          ((now == "Pending" || now == "Superseded") && !TextAtPointer(one, "/status/region").empty());
     if (!may_run || airlock::CompareVersions(version(one), arguments.to) <= 0) continue;
+    const auto conflict = FindGitConflict(one, abort);
     if (!arguments.dry_run)
-      if (auto patched = deps.patch(name, {{"spec", {{"aborted", true}}}}); !patched)
-        return {said, Failed(patched.error()).error, 1};
+      if (auto patched = deps.patch(name, RememberGitConflict(conflict, abort)); !patched)
+        return {said, result.error + Failed(patched.error()).error, 1};
     said += name + (arguments.dry_run ? " would be aborted\n" : " is aborted\n");
+    ReportGitConflict(conflict, result);
   }
   const char* outcome = said.empty() ? "is already at" : arguments.dry_run ? "would roll back to" : "rolls back to";
-  return {fmt::format("{}channel {} {} {}\n", said, arguments.channel, outcome, arguments.to), "", 0};
+  said += fmt::format("channel {} {} {}\n", arguments.channel, outcome, arguments.to);
+  return result;
 }
 
 }  // namespace
@@ -116,6 +126,7 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
       ->add_option("IMAGE", arguments.images,
                    "[NAME=][REGISTRY/]REPOSITORY[:TAG][@DIGEST]; the tag defaults to VERSION")
       ->required();
+  create->add_option("--chart", arguments.chart, "The Helm chart that installs them, written like an image");
   create->add_option("--airlock", arguments.airlock, "The Airlock, if several accept these images");
   create->add_flag("--dry-run", arguments.dry_run, "Write nothing to the cluster; print the Release");
   create->add_flag("--offline", arguments.offline,
@@ -140,7 +151,8 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   approve->add_flag("--unsigned", arguments.is_unsigned, "Also approve that the supplier does not sign its images");
   approve
       ->add_option("--accept", arguments.accept,
-                   "A finding or a gap to accept, like CVE-2026-1234 or GAP-END-OF-LIFE; can be repeated")
+                   "A finding, a gap or a chart's change to accept, like CVE-2026-1234, GAP-END-OF-LIFE or "
+                   "ClusterRole/web; can be repeated")
       ->allow_extra_args(false)
       ->delimiter(',');
   approve->add_option("--reason", arguments.reason, "Why the findings are accepted");
@@ -175,8 +187,17 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   auto* describe = add("describe", "Show a release's conditions, evidence and progress in each wave");
   describe->add_flag("-w,--watch", arguments.watch,
                      "Watch the rollout until it ends; exit code 1 unless the release rolled out");
-  for (auto* command : {describe, approve})
-    command->add_flag("--all", arguments.all, "List every finding and changed package, not only the first 20");
+  approve->add_flag("--skip-chart-review", arguments.skip_chart_review,
+                    "Sign that you approve the chart unseen; needs --reason");
+  for (auto* command : {describe, approve}) {
+    command->add_flag("--all", arguments.all, "List every finding and change, not only the first 20");
+    command
+        ->add_option("-f,--values", arguments.values,
+                     "Values file to render the chart with, after the channel's; can be repeated")
+        ->allow_extra_args(false);
+    command->add_option("--charts", arguments.charts,
+                        "Folder to save the new and the running chart in; with --from, to read them from");
+  }
   for (auto* command : {describe, approve, add("pause", "Pause a rollout: no more workloads are updated"),
                         add("resume", "Resume a paused rollout, or retry a release that was rolled back or aborted"),
                         add("abort", "Abort a release: workloads roll back to the previous release, if there is one")})

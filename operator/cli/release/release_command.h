@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "operator/api/airlock.h"
+#include "operator/cli/chart/rendered_chart.h"
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/common/layout.h"
+#include "operator/cli/manifests/check.h"
 #include "src/base/clock.h"
 #include "src/base/json.h"
 #include "src/base/result.h"
@@ -37,11 +39,14 @@ struct ReleaseArguments {
   bool dry_run = false, urgent = false, is_unsigned = false;
   std::vector<std::string> accept;  // ids of findings
   std::string reason, accept_for;
-  bool all = false;     // of approve and describe: every finding and change
+  bool all = false;                 // of approve and describe: every finding and change
+  std::vector<std::string> values;  // files for the chart's review
+  std::string charts;               // a folder
+  bool skip_chart_review = false;
   std::string history;  // a file
   std::vector<std::string> proven, keep_out;
   // Of create:
-  std::string version;
+  std::string version, chart;
   std::vector<std::string> images;
   bool offline = false;
 };
@@ -62,6 +67,12 @@ struct ReleaseObjects {
   std::string cluster;
 };
 
+// What a chart is reviewed for.
+struct ChartTarget {
+  Judge evaluate;
+  std::string kube_version;  // "" if unknown
+};
+
 struct ReleaseDeps {
   std::function<Result<ReleaseObjects>()> objects;
   std::function<Result<std::vector<Json>>()> airlocks;
@@ -72,6 +83,8 @@ struct ReleaseDeps {
   std::function<Status(const Json& manifest)> create;  // a ReleaseApproval or a Release
   std::function<Result<crypto::Secret>()> passphrase;
   std::function<Result<std::unique_ptr<oci::Registry>>(const api::RegistryAddress& address)> open_registry;
+  RunHelm run_helm;
+  std::function<Result<ChartTarget>(const std::string& region)> region_rules;
   WallTime now{};
   // Used by --watch:
   std::function<void(const std::string& text)> show;  // replaces the previous output

@@ -11,9 +11,11 @@
 #include "operator/airlock/reception/selection.h"
 #include "operator/airlock/rollout/version.h"
 #include "operator/api/images.h"
+#include "operator/api/names.h"
 #include "operator/cli/release/release_actions.h"
 #include "src/base/hex.h"
 #include "src/manifest/write_yaml.h"
+#include "src/oci/helm_chart.h"
 #include "src/oci/store.h"
 
 namespace rempart::cli {
@@ -23,6 +25,7 @@ struct ImageArgument {
   std::string text, host;  // as given; "" for no host
   api::ReleaseImage image;
   bool is_bare = false;  // without a tag or a digest
+  bool is_chart = false;
 };
 
 Result<ImageArgument> ParseImageArgument(const std::string& text, const std::string& version) {
@@ -132,7 +135,9 @@ Status ResolveImage(ImageArgument& argument, const api::Airlock* airlock, const 
                     std::string& warnings) {
   api::ReleaseImage& image = argument.image;
   if (airlock == nullptr && argument.host.empty())
-    return image.digest.empty() ? Fail(Error::Invalid("--offline needs its registry, or its digest")) : Status();
+    return image.digest.empty() || argument.is_chart
+               ? Fail(Error::Invalid("--offline needs its registry, or an image's digest"))
+               : Status();
   const auto registries = airlock != nullptr ? RegistriesOf(*airlock) : std::vector<api::RegistryAddress>();
   const api::RegistryAddress address = Locate(argument, registries);
   const auto registry = deps.open_registry(address);
@@ -140,6 +145,14 @@ Status ResolveImage(ImageArgument& argument, const api::Airlock* airlock, const 
       registry ? (*registry)->GetManifest(image.repository, image.digest.empty() ? image.tag : image.digest, {})
                : Fail(registry.error());
   if (!manifest) return Fail(manifest.error());
+  if (argument.is_chart) {
+    const auto chart = oci::ReadHelmChart(**registry, image.repository, *manifest, {});
+    if (!chart) return Fail(chart.error());
+    if (!api::kVersionRule.holds(chart->version)) return Fail(Error::Invalid("its Chart.yaml has no semantic version"));
+    image.chart_version = chart->version;
+  } else if (const auto parsed = oci::ParseManifest(*manifest); parsed && oci::HasChartLayer(*parsed)) {
+    return Fail(Error::Invalid("it is a Helm chart: give it with --chart"));
+  }
   // The receiver compares the recorded tag with the supplier's, so only a tag that was read there is recorded.
   const bool is_expected = airlock == nullptr || address == registries.front();
   if (!image.digest.empty() || !is_expected) image.tag.clear();
@@ -161,7 +174,7 @@ Result<std::vector<api::ReleaseImage>> ResolveImages(std::vector<ImageArgument> 
                              return !one.tag_pattern.empty();
                            });
   for (ImageArgument& one : given) {
-    if (one.is_bare && has_pattern)
+    if (one.is_bare && has_pattern && !one.is_chart)
       return Fail(Error::Invalid(one.text + ": add its tag, because the channel has a tagPattern"));
     if (auto resolved = ResolveImage(one, airlock, deps, warnings); !resolved)
       return Fail(std::move(resolved).error().While(one.text));
@@ -185,6 +198,13 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
     if (!image) return Unusable(image.error().message);
     given.push_back(*std::move(image));
   }
+  if (!arguments.chart.empty()) {
+    const std::size_t scheme = arguments.chart.starts_with("oci://") ? std::string_view("oci://").size() : 0;
+    auto chart =
+        ParseImageArgument(fmt::format("{}={}", api::kChartName, arguments.chart.substr(scheme)), arguments.version);
+    if (!chart) return Unusable("--chart: " + chart.error().message);
+    given.emplace_back(*std::move(chart)).is_chart = true;
+  }
   const auto objects = arguments.offline ? ReleaseObjects() : deps.objects();
   if (!objects) return Unusable(objects.error().message);
   const auto airlock = arguments.offline ? nullptr : ChooseAirlock(arguments, *objects, given);
@@ -201,7 +221,7 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   const auto same_image = [](const auto& a, const auto& b) { return a.name == b.name && a.ref() == b.ref(); };
   for (const api::Release* other : earlier) {
     if (airlock::CompareVersions(other->version, arguments.version) != 0) continue;
-    if (!std::ranges::is_permutation(other->images, *images, same_image))
+    if (!std::ranges::is_permutation(other->Artifacts(), *images, same_image))
       return Failed(Error::Conflict(fmt::format(
           "the Release {} has this version with other images: give a higher version", other->meta.key.name)));
     if (!prints) return {fmt::format("release.rempart.dev/{} unchanged\n", other->meta.key.name), warnings, 0};
@@ -209,6 +229,13 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   if (!earlier.empty() && airlock::CompareVersions(earlier.front()->version, arguments.version) > 0)
     warnings +=
         fmt::format("warning: {} is newer, and a channel's versions only go up\n", earlier.front()->meta.key.name);
+  const auto reuses_chart_version = [&chart = images->back()](const api::Release* other) {
+    return other->chart && other->chart->chart_version == chart.chart_version && other->chart->digest != chart.digest;
+  };
+  if (std::ranges::any_of(earlier, reuses_chart_version))
+    warnings +=
+        fmt::format("warning: another chart had this version, so workloads must show this one by the annotation {}\n",
+                    api::kChartAnnotation);
   if (prints) return {manifest::YamlBlock(nlohmann::ordered_json(release)) + "\n", warnings, 0};
   if (auto created = deps.create(release); !created) return Failed(created.error());
   std::string said;

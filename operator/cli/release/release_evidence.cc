@@ -132,7 +132,12 @@ std::string DescribeChanges(const ImageDetails& before, const ImageDetails& afte
                       all);
 }
 
-// Finds the newest release that rolled out before this one.
+std::string WarnUnread(const std::string& what, const Error& error) {
+  return fmt::format("warning: {} cannot be shown: {}\n", what, Printable(error.message, 1000));
+}
+
+}  // namespace
+
 const api::Release* FindRunning(const std::vector<api::Release>& releases, const api::Release& release) {
   const api::Release* running = nullptr;
   for (const api::Release& one : releases) {
@@ -144,11 +149,11 @@ const api::Release* FindRunning(const std::vector<api::Release>& releases, const
   return running;
 }
 
-std::string WarnUnread(const std::string& what, const Error& error) {
-  return fmt::format("warning: {} cannot be shown: {}\n", what, Printable(error.message, 1000));
+Result<std::string> ReadReason(const ReleaseArguments& arguments, const char* flag) {
+  std::string reason = Printable(arguments.reason, kMaxAcceptReason + 4);
+  if (reason.find_first_not_of(' ') != std::string::npos && reason.size() <= kMaxAcceptReason) return reason;
+  return Fail(Error::Invalid(fmt::format("{} needs --reason, of at most {} bytes", flag, kMaxAcceptReason)));
 }
-
-}  // namespace
 
 std::string DescribeChecks(const Json& evaluation) {
   std::string text;
@@ -203,6 +208,8 @@ Result<std::optional<airlock::EvidenceTerms>> PlanEvidenceTerms(const ReleaseSub
   const std::string& name = subject.release.meta.key.name;
   if (!subject.airlock.reception) {
     if (arguments.accept.empty()) return std::nullopt;
+    if (subject.release.chart)
+      return refuse(fmt::format("--accept {}: the chart has no such change", arguments.accept.front()));
     return refuse("--accept: the airlock has no spec.quarantine, and evaluates nothing");
   }
   const Json evaluation = airlock::CurrentEvaluation(subject.release, subject.airlock);
@@ -213,17 +220,14 @@ Result<std::optional<airlock::EvidenceTerms>> PlanEvidenceTerms(const ReleaseSub
   const auto valid = ParseDuration(arguments.accept_for.empty() ? arguments.valid : arguments.accept_for);
   if (!valid || *valid < std::chrono::seconds(1) || *valid > std::chrono::days(366))
     return refuse("--accept-for: give a duration between one second and one year, like 720h");
-  const std::string reason = Printable(arguments.reason, kMaxAcceptReason + 4);
-  if (!arguments.accept.empty() &&
-      (reason.find_first_not_of(' ') == std::string::npos || reason.size() > kMaxAcceptReason))
-    return refuse(fmt::format("--accept needs --reason, of at most {} bytes", kMaxAcceptReason));
-
+  const auto reason = arguments.accept.empty() ? "" : ReadReason(arguments, "--accept");
+  if (!reason) return Fail(reason.error());
   airlock::EvidenceTerms terms{.digests = CitedDigests(evaluation)};
   const std::vector<std::string> blocking = MemberTexts(evaluation, "blocking");
   for (const std::string& id : std::set(arguments.accept.begin(), arguments.accept.end())) {
     if (std::ranges::count(blocking, id) == 0)
       return refuse(fmt::format("--accept {}: {} has no such finding above maxSeverity", id, name));
-    terms.accepted.push_back({id, reason, std::chrono::floor<std::chrono::seconds>(now + *valid)});
+    terms.accepted.push_back({id, *reason, std::chrono::floor<std::chrono::seconds>(now + *valid)});
   }
   std::vector<std::string> open;
   for (const std::string& id : blocking)

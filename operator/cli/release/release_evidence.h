@@ -10,6 +10,12 @@
 
 namespace rempart::cli {
 
+// Returns the newest release of the channel that rolled out before this one, or null.
+const api::Release* FindRunning(const std::vector<api::Release>& releases, const api::Release& release);
+
+// Returns --reason. Errors: kInvalid, saying that `flag` needs it.
+Result<std::string> ReadReason(const ReleaseArguments& arguments, const char* flag);
+
 // From status.evaluation; "" without one.
 std::string DescribeChecks(const Json& evaluation);
 

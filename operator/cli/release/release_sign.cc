@@ -12,6 +12,7 @@
 #include "operator/api/names.h"
 #include "operator/cli/common/signing_key.h"
 #include "operator/cli/release/release_actions.h"
+#include "operator/cli/release/release_chart.h"
 #include "operator/cli/release/release_evidence.h"
 #include "operator/cli/release/restore_plan.h"
 #include "src/base/json_members.h"
@@ -125,6 +126,12 @@ Result<ReleaseObjects> ReadReleaseObjects(std::string content, const std::string
   return read;
 }
 
+Result<ReleaseObjects> ReadObjectsFile(const std::string& file) {
+  auto content = ReadFile(file, kMaxReleaseFile);
+  if (!content) return Fail(std::move(content).error());
+  return ReadReleaseObjects(*std::move(content), file);
+}
+
 template <class T>
 const T* FindByName(const std::vector<T>& objects, const std::string& name) {
   const auto it = std::ranges::find_if(objects, [&](const T& one) { return one.meta.key.name == name; });
@@ -189,7 +196,8 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
   const std::string& name = release.meta.key.name;
   std::string shown = fmt::format("{} (version {} of channel {}) until {}:\n", name, release.version, release.channel,
                                   FormatTime(signing->until));
-  for (const api::ReleaseImage& image : release.images) shown += fmt::format("  {}  {}\n", image.name, image.ref());
+  for (const api::ReleaseImage& image : release.Artifacts())
+    shown += fmt::format("  {}  {}\n", image.name, image.ref());
   shown += fmt::format("Attempt:  {}\n{}", release.attempt, DescribeTerms(airlock, cluster));
   if (const auto& urgent = release.urgent) {
     const std::string urgency =
@@ -213,13 +221,22 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
           name, list)));
     shown += "Unsigned: " + list + "\n";
   }
-  const auto terms = PlanEvidenceTerms(*subject, arguments, deps.now);
+  ReleaseDeps sources = deps;
+  if (!arguments.from.empty()) sources.objects = [&] { return ReadObjectsFile(arguments.from); };
+  // Otherwise the evidence refuses the approval, before an unverified chart is rendered.
+  const bool may_pass = !airlock.reception || airlock::IsApprovable(airlock::CurrentEvaluation(release, airlock));
+  const auto chart = may_pass ? PlanChartTerms(*subject, arguments, sources) : ChartTerms();
+  if (!chart) return Failed(chart.error());
+  ReleaseArguments of_evidence = arguments;
+  std::erase_if(of_evidence.accept, [&](const std::string& one) { return chart->accepted.contains(one); });
+  const auto terms = PlanEvidenceTerms(*subject, of_evidence, deps.now);
   if (!terms) return Failed(terms.error());
-  shown += DescribeChecks(airlock::CurrentEvaluation(release, airlock)) + DescribeEvidence(*subject, arguments, deps);
+  shown += DescribeChecks(airlock::CurrentEvaluation(release, airlock)) + DescribeEvidence(*subject, arguments, deps) +
+           chart->shown;
   const airlock::EvidenceTerms pinned = terms->value_or(airlock::EvidenceTerms());
   for (const airlock::AcceptedFinding& one : pinned.accepted)
     shown += fmt::format("Accepts:  {} until {}: {}\n", one.id, FormatTime(one.until), one.reason);
-  return SignAndApply({airlock::ApprovalStatement(release, airlock, cluster, signing->until, *terms),
+  return SignAndApply({airlock::ApprovalStatement(release, airlock, cluster, signing->until, *terms, chart->review),
                        name,
                        {{"release", name}},
                        shown + WarnIfUnverified(release)},
@@ -229,12 +246,7 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
 CommandResult RestoreReleases(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   const auto signing = PrepareSigning(arguments, deps);
   if (!signing) return signing.error();
-  const auto objects = [&]() -> Result<ReleaseObjects> {
-    if (arguments.from.empty()) return deps.objects();
-    auto content = ReadFile(arguments.from, kMaxReleaseFile);
-    if (!content) return Fail(std::move(content).error());
-    return ReadReleaseObjects(*std::move(content), arguments.from);
-  }();
+  const auto objects = arguments.from.empty() ? deps.objects() : ReadObjectsFile(arguments.from);
   if (!objects) return Failed(objects.error());
   const std::string& name = arguments.airlock;
   const api::Airlock* airlock = FindByName(objects->airlocks, name);

@@ -10,6 +10,7 @@
 #include "operator/airlock/rollout/version.h"
 #include "operator/cli/common/layout.h"
 #include "operator/cli/release/release_actions.h"
+#include "operator/cli/release/release_chart.h"
 #include "operator/cli/release/release_evidence.h"
 #include "src/base/printable.h"
 
@@ -111,6 +112,8 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
   text += "Images:\n";
   for (const Json& image : List(release, "/spec/images"))
     text += fmt::format("  {}  {}\n", TextAtPointer(image, "/name"), TextAtPointer(image, "/ref"));
+  if (const std::string chart = TextAtPointer(release, "/spec/chart/ref"); !chart.empty())
+    text += "Chart:     " + chart + "\n";
   if (!live) text += DescribeChecks(ValueAt(release, {"status", "evaluation"}));
   if (!List(release, "/status/waves").empty()) text += "Waves:\n";
   constexpr std::size_t kOnScreen = 5;
@@ -127,9 +130,11 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
 }
 
 std::string EvidenceText(const Json& release, const ReleaseArguments& arguments, const ReleaseDeps& deps) {
-  if (ValueAt(release, {"status", "evaluation"}).is_null()) return {};
+  const bool is_evaluated = !ValueAt(release, {"status", "evaluation"}).is_null();
+  if (!is_evaluated && ValueAt(release, {"spec", "chart"}).is_null()) return {};
   const auto subject = deps.subject(arguments.name);
-  if (subject) return DescribeEvidence(*subject, arguments, deps);
+  if (subject)
+    return (is_evaluated ? DescribeEvidence(*subject, arguments, deps) : "") + DescribeChart(*subject, arguments, deps);
   return "warning: findings and changes cannot be shown: " + subject.error().message + "\n";
 }
 

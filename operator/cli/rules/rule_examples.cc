@@ -139,6 +139,7 @@ std::map<std::string, std::string, std::less<>> ValuesOf(const api::SovereignReg
     values["ingressClass"] = FirstOf(rules.network->ingress_classes, "<class>");
     values["gatewayClass"] = FirstOf(rules.network->gateway_classes, "<class>");
     values["balancer"] = FirstOf(rules.network->load_balancer_classes, "<class>");
+    if (values["balancer"].empty()) values["balancer"] = "null";
     values["range"] = FirstOf(rules.network->ranges, "<range>");
   }
   if (rules.keys) {

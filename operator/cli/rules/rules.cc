@@ -262,7 +262,7 @@ Json ListPolicies(const std::vector<api::SovereignRegion>& regions, const Qualif
       items.push_back(std::move(policy));
       items.push_back(std::move(binding));
     }
-    for (auto& [name, policy, binding] : rules::TemplatePoliciesOf(region, its_context)) {
+    for (auto& [name, policy, binding] : rules::TemplatePoliciesOf(region, its_context, mutates)) {
       items.push_back(std::move(policy));
       items.push_back(std::move(binding));
     }

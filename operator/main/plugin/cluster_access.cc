@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "operator/api/names.h"
+#include "operator/cli/common/field_managers.h"
 #include "operator/rules/cluster_dns.h"
 #include "src/base/json_members.h"
 #include "src/daemon/environment.h"
@@ -223,15 +224,14 @@ Result<cli::AttestSubject> SubjectOf(kube::Api& api, const std::string& node, co
 }
 
 Status ApplyAttestation(kube::Api& api, const Json& manifest, const std::optional<api::NodeAttestation>& existing) {
-  constexpr std::string_view kManager = "fieldManager=kubectl-rempart";
   if (!existing) {
-    auto made = api.Create(api::kAttestations, "", manifest.dump(), {}, kManager);
+    auto made = api.Create(api::kAttestations, "", manifest.dump(), {}, cli::kPluginManagerQuery);
     return made ? Status() : Fail(std::move(made.error()));
   }
   const Json patch = {{"metadata", {{"resourceVersion", std::to_string(existing->meta.resource_version)}}},
                       {"spec", {{"envelope", manifest["spec"]["envelope"]}}}};
-  auto done =
-      api.Patch(api::kAttestations, existing->meta.key, kube::PatchType::kMerge, patch.dump(), false, {}, {}, kManager);
+  auto done = api.Patch(api::kAttestations, existing->meta.key, kube::PatchType::kMerge, patch.dump(), false, {}, {},
+                        cli::kPluginManagerQuery);
   return done ? Status() : Fail(std::move(done.error()));
 }
 
@@ -282,7 +282,8 @@ Status PatchRelease(kube::Api& api, const std::string& name, const Json& merge_p
 
 Status CreateReleaseObject(kube::Api& api, const Json& manifest) {
   const bool is_release = MemberText(manifest, "kind") == api::kReleases.kind;
-  const auto reply = api.Create(is_release ? api::kReleases : api::kReleaseApprovals, "", manifest.dump(), {});
+  const auto reply = api.Create(is_release ? api::kReleases : api::kReleaseApprovals, "", manifest.dump(), {},
+                                "fieldValidation=Strict");  // an outdated CRD would drop spec.chart
   return reply ? Status() : Fail(Error(reply.error()));
 }
 

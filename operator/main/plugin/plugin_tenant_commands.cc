@@ -9,10 +9,13 @@
 #include <string>
 
 #include "operator/api/names.h"
+#include "operator/cli/check/jurisdiction.h"
 #include "operator/cli/common/signing_key.h"
+#include "operator/cli/rules/policies_command.h"
 #include "operator/cli/rules/rules.h"
 #include "operator/cli/verify/collect.h"
 #include "operator/main/plugin/cluster_access.h"
+#include "operator/main/plugin/helm_runner.h"
 #include "operator/main/plugin/progress_line.h"
 #include "operator/main/plugin/registry_access.h"
 #include "operator/main/plugin/report_facts.h"
@@ -33,6 +36,28 @@ std::string ChooseNamespace(const std::string& own, const GlobalFlags& flags, co
   for (const std::string& ns : {own, flags.ns, cluster.default_namespace()})
     if (!ns.empty()) return ns;
   return "default";
+}
+
+// `file`: of --from; "" for the cluster.
+Result<ChartTarget> ReadChartTarget(Cluster& cluster, const std::string& region, const std::string& file) {
+  ChartTarget target;
+  const auto view = [&]() -> Result<ClusterView> {
+    auto all = ViewCluster(cluster);
+    if (!all) return all;
+    // With a single region, an unknown namespace counts as one of its own.
+    std::erase_if(all->regions, [&](const api::SovereignRegion& one) { return one.meta.key.name != region; });
+    all->namespaces.emplace();
+    target.kube_version = all->version;
+    return all;
+  };
+  auto regions =
+      Jurisdiction::Of({file, kReviewNamespace, ""}, {view, rules::PolicyContext::Of(kUsualOperator), JudgeBy});
+  if (!regions) return Fail(std::move(regions).error());
+  target.evaluate = [regions = std::shared_ptr(*std::move(regions))](const Json& object) {
+    const Judge* evaluate = regions->EvaluatorOf(kReviewNamespace);
+    return evaluate != nullptr ? (*evaluate)(object) : std::nullopt;
+  };
+  return target;
 }
 
 }  // namespace
@@ -107,6 +132,8 @@ int RunReleaseCommand(const ReleaseArguments& arguments, const GlobalFlags& flag
     return OpenStore(address, {"kubectl-rempart", "", std::chrono::seconds(10), 0}, registry_clock);
   };
   deps.objects = [&] { return ListReleaseObjects(cluster.api()); };
+  deps.run_helm = RunHelmTemplate;
+  deps.region_rules = [&](const std::string& region) { return ReadChartTarget(cluster, region, arguments.from); };
   deps.page = PageOf(STDOUT_FILENO, 0);
   deps.show = [](const std::string& text) {
     Print({isatty(STDOUT_FILENO) != 0 ? "\x1b[H\x1b[J" + text : text + "\n"});

@@ -30,7 +30,8 @@ std::vector<Wanted> WantedObjects(const GateObservation& observed, rules::Policy
   // First, so that they are bound before the others stop denying when the region leaves Enforce.
   auto policies = rules::CordonPoliciesOf(*observed.region, context, observed.cordoned_nodes);
   std::ranges::move(rules::PoliciesOf(*observed.region, context), std::back_inserter(policies));
-  std::ranges::move(rules::TemplatePoliciesOf(*observed.region, context), std::back_inserter(policies));
+  std::ranges::move(rules::TemplatePoliciesOf(*observed.region, context, observed.mutation_served),
+                    std::back_inserter(policies));
   std::ranges::move(rules::ReleasePoliciesOf(*observed.region, context), std::back_inserter(policies));
   if (!observed.mutation_served)
     for (const auto instead : {rules::DaemonSetPolicyOf, rules::RegistrationPolicyOf})

@@ -1,5 +1,9 @@
 """Objects and chart values that several installation tests need."""
+import re
+from pathlib import Path
+
 from lib.api import Object
+from lib.paths import ROOT
 
 FRANCE = {"country": "FR", "enforcement": "Audit",
           "hosting": {"locations": [{"region": "fr-par", "zones": ["fr-par-1", "fr-par-2", "fr-par-3"], "country": "FR"}]}}
@@ -10,3 +14,10 @@ def key_volume(**spec: object) -> Object:
     return {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "keys"},
             "spec": {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "csi": {"driver": "csi.example", "volumeHandle": "keys"},
                      **spec}}
+
+
+def write_scaleway_nodes(folder: Path) -> Path:
+    """Writes the default nodes, those in Paris with provider IDs that `init` knows."""
+    nodes, file = (ROOT / "hack/control-plane/nodes.yaml").read_text(), folder / "nodes.yaml"
+    file.write_text(re.sub(r"kwok://(fr-par-\d)-a", r"scaleway://instance/\1/7d1c3b0e-5a56-4c1f-9d0a-000000000000", nodes))
+    return file

@@ -13,6 +13,7 @@ from manifests import FRANCE, key_volume
 from lib.api import Api, Object, field, load
 from lib.chart import NAMESPACE
 from lib.cluster import Cluster
+from lib.helm import helm3, newest_helm
 from lib.history import FIRST_RELEASE, extract, has_commit, require_commit
 from lib.paths import BIN, CHART, CRDS, ROOT, SAMPLES
 from lib.process import Process, run
@@ -145,3 +146,26 @@ def test_one_helm_install_brings_region_keys_and_airlock(cluster: Cluster, api: 
     wait_for_current(api, "SovereignRegion", "france")
     wait_for_current(api, "Airlock", "vendor")
     api.wait_for_field("StatefulSet", "rempart-keys", "status.readyReplicas", 1, NAMESPACE)
+
+
+@pytest.mark.parametrize("newest", [False, True], ids=["helm3", "helm4"])
+def test_helm_rollback_removes_the_allow_lists_of_a_later_revision(cluster: Cluster, api: Api, cleanup: ExitStack, newest: bool) -> None:
+    def helm(*words: object, **spec: object) -> None:
+        values = json.dumps({"region": {"name": "france", "spec": FRANCE | spec}})
+        cluster.run(newest_helm() if newest else helm3(), *words, "-n", NAMESPACE, stdin=values)
+
+    upgrade = ("upgrade", "--install", "rempart", CHART, "--create-namespace", "-f", "-")
+    helm(*upgrade)
+    cleanup.callback(delete, api, "SovereignRegion", "france")
+    helm(*upgrade, images={"registries": ["registry.example"]}, access={"exec": ["nobody"]})
+    helm("rollback", "rempart", 1)
+    assert not {"images", "access"} & api.get("SovereignRegion", "france")["spec"].keys()
+    helm("rollback", "rempart", 2)
+    assert field(api.get("SovereignRegion", "france"), "spec.images.registries") == ["registry.example"]
+    stored = api.get("SovereignRegion", "france")
+    assert api.send("PUT", api.path("SovereignRegion", "france"), stored | {"spec": FRANCE}).denied("unrestricted")
+    with pytest.raises(AssertionError, match="unrestricted"):
+        helm(*upgrade)
+    helm("uninstall", "rempart")
+    helm(*upgrade, images={"registries": ["registry.example"]}, access={"exec": ["nobody"]})
+    assert api.get("SovereignRegion", "france")["spec"]["helmRevision"] >= stored["spec"]["helmRevision"]

@@ -6,13 +6,14 @@ import signal
 from contextlib import ExitStack
 from pathlib import Path
 
-from manifests import key_volume
+from manifests import key_volume, write_scaleway_nodes
 
 from lib.api import Api, Response, field, load
 from lib.chart import NAMESPACE
 from lib.cluster import Cluster, ClusterClient
 from lib.helm import newest_helm, skip_rest_without_helm4
 from lib.key_service import KeyService
+from lib.pages import code_blocks
 from lib.paths import ROOT, SAMPLES
 from lib.process import Process, Result
 from lib.supplier import Supplier
@@ -24,7 +25,7 @@ STORAGE_CLASS = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "pro
 
 
 def shell_blocks(page: str = "quickstart.md") -> list[str]:
-    return re.findall(r"(?ms)^```sh\n(.*?)^```", (ROOT / "docs" / page).read_text())
+    return code_blocks(page, "sh")
 
 
 def test_page_has_five_commands_in_both_languages() -> None:
@@ -33,9 +34,7 @@ def test_page_has_five_commands_in_both_languages() -> None:
 
 
 def test_five_commands_enable_placement_keys_and_staged_updates(work: Path, cleanup: ExitStack) -> None:
-    nodes = (ROOT / "hack/control-plane/nodes.yaml").read_text()
-    (work / "nodes.yaml").write_text(re.sub(r"kwok://(fr-par-\d)-a", r"scaleway://instance/\1/7d1c3b0e-5a56-4c1f-9d0a-000000000000", nodes))
-    cluster = cleanup.enter_context(Cluster("quickstart", nodes=work / "nodes.yaml"))
+    cluster = cleanup.enter_context(Cluster("quickstart", nodes=write_scaleway_nodes(work)))
     supplier = cleanup.enter_context(Supplier(cluster))
     create_prerequisites(supplier, work)
     operator = run_the_page(supplier, work, cleanup)

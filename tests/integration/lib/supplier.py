@@ -35,6 +35,7 @@ class Supplier:
 
     def __init__(self, cluster: ClusterClient, plugin: Path | str = "kubectl-rempart") -> None:
         self.cluster, self._plugin, self.folder, self.registry = cluster, plugin, temp_dir("supplier"), MemoryRegistry()
+        self.host = self.registry.host
         run("openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", self.key("vendor"))
         for approver in APPROVERS:
             run(plugin, "keygen", "--name", approver, "--out", self.key(approver))
@@ -55,7 +56,7 @@ class Supplier:
         return self._push("manifests", manifest)
 
     def image(self, version: str) -> str:
-        return f"{self.registry.host}/{REPOSITORY}@{self.digest(version)}"
+        return f"{self.host}/{REPOSITORY}@{self.digest(version)}"
 
     def sign(self, version: str) -> None:
         digest = self.digest(version)
@@ -70,7 +71,7 @@ class Supplier:
         """Returns an Airlock that requires the supplier's signature and both approvals."""
         approvers = [{"name": one, "organisation": organisation, "publicKey": self.public_keys[one]} for one, organisation in APPROVERS.items()]
         return custom_resource("Airlock", name, {
-            "region": "france", "registry": {"host": self.registry.host}, "waves": waves,
+            "region": "france", "registry": {"host": self.host}, "waves": waves,
             "signatures": [{"name": "vendor", "repositories": ["acme/**"], "publicKey": self.public_keys["vendor"]}],
             "approvals": {"quorum": 2, "distinctOrganisations": True, "approvers": approvers}, **spec})
 

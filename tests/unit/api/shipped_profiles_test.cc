@@ -33,8 +33,9 @@ std::vector<std::string> RefusedBy(const HostingProfile& profile) {
 
 TEST(ShippedProfiles, AreThese) {
   EXPECT_THAT(ShippedProfileNames(),
-              ElementsAre("aws-european-sovereign-cloud", "bleu", "cloud-temple", "cloudwatt", "numergy", "outscale",
-                          "ovhcloud", "ovhcloud-anthos", "s3ns", "s3ns-crypt3ns", "scaleway", "worldline"));
+              ElementsAre("amazon-web-services", "aws-european-sovereign-cloud", "bleu", "cloud-temple", "cloudwatt",
+                          "google-cloud", "microsoft-azure", "numergy", "outscale", "ovhcloud", "ovhcloud-anthos",
+                          "s3ns", "s3ns-crypt3ns", "scaleway", "worldline"));
 }
 
 TEST(ShippedProfiles, CanAllBeUsed) {
@@ -119,10 +120,10 @@ TEST(ShippedProfiles, Ovhcloud) {
 TEST(ShippedProfiles, Outscale) {
   const auto profile = ShippedProfile("outscale");
   EXPECT_EQ(profile.state, State::kLive);
-  EXPECT_THAT(
-      PlacesOf(profile),
-      ElementsAre("FR eu-west-2/eu-west-2a", "FR eu-west-2/eu-west-2b", "FR cloudgouv-eu-west-1/cloudgouv-eu-west-1a",
-                  "FR cloudgouv-eu-west-1/cloudgouv-eu-west-1b?", "FR cloudgouv-eu-west-1/cloudgouv-eu-west-1c?"));
+  EXPECT_THAT(PlacesOf(profile),
+              ElementsAre("FR eu-west-2/eu-west-2a", "FR eu-west-2/eu-west-2b", "FR eu-west-2/eu-west-2c",
+                          "FR cloudgouv-eu-west-1/cloudgouv-eu-west-1a", "FR cloudgouv-eu-west-1/cloudgouv-eu-west-1b?",
+                          "FR cloudgouv-eu-west-1/cloudgouv-eu-west-1c?"));
   for (const auto& region : RefusedBy(profile))
     EXPECT_TRUE(region.starts_with("us-") || region.starts_with("ap-")) << region;
   ASSERT_EQ(profile.required_labels.size(), 1u);

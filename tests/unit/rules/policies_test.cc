@@ -253,8 +253,20 @@ TEST(TemplatePoliciesOf, WarnsWhoAppliesAWorkload) {
   const std::string conditions = policies[0].policy["spec"]["matchConditions"].dump();
   EXPECT_NE(conditions.find("template"), std::string::npos) << conditions;
   EXPECT_EQ(conditions.find("RP-103"), std::string::npos);
-  region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
+  region.rules.enforcement = api::RegionRules::Enforcement::kAudit;
   EXPECT_TRUE(TemplatePoliciesOf(region, test::Context()).empty());
+}
+
+TEST(TemplatePoliciesOf, DenyInEnforceModeAndOnlyWarnOfASelectorThatTheServerDoesNotAdd) {
+  const auto actions = [](bool mutates) {
+    std::vector<std::string> all;
+    for (const Policy& one : TemplatePoliciesOf(test::Region(), test::Context(), mutates))
+      all.push_back(one.name + " " + one.binding["spec"]["validationActions"][0].get<std::string>());
+    return all;
+  };
+  EXPECT_THAT(actions(true), ElementsAre("france.templates.rempart.dev Deny", "france.crontemplates.rempart.dev Deny",
+                                         "france.workloadtemplates.rempart.dev Deny"));
+  EXPECT_THAT(actions(false), ::testing::Contains("france.templates-selector.rempart.dev Warn"));
 }
 
 }  // namespace

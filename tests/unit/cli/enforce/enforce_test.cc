@@ -117,6 +117,14 @@ TEST_F(EnforceTest, SwitchesIfTheListIsEmptyButNotInADryRun) {
   EXPECT_THAT(said, HasSubstr("evaluated 1 object in 1 namespace"));
 }
 
+TEST_F(EnforceTest, ListsANamespaceLabelThatCouldNotBeAppliedAgain) {
+  server.region()["spec"]["podSecurity"] = "Restricted";
+  EXPECT_EQ(Run({.dry_run = true}), 0) << said;
+  server.lists[kNamespaces].front()["metadata"]["labels"]["pod-security.kubernetes.io/enforce"] = "privileged";
+  EXPECT_EQ(Run({.dry_run = true}), 1);
+  EXPECT_THAT(said, AllOf(HasSubstr("Would be denied later:\n  Namespace acme"), HasSubstr("RP-705")));
+}
+
 TEST_F(EnforceTest, ListsEvictionsAndDenialsByWorkloadAndNeedsConfirmation) {
   AddPod("frankfurt");
   AddPod("frankfurt");

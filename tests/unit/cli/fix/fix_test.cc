@@ -5,6 +5,7 @@
 namespace rempart::cli::fix_test {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
@@ -39,6 +40,15 @@ TEST_F(FixTest, ClaimsAndBalancers) {
   EXPECT_THAT(result.output, HasSubstr("storageClassName: local-fr"));
   EXPECT_THAT(result.output, HasSubstr("loadBalancerClass: lb-fr"));
   EXPECT_THAT(result.output, HasSubstr("namespace: acme\nspec:\n  podSelector:"));
+  ExpectDone(result.output);
+}
+
+TEST_F(FixTest, SetsNoClassIfTheProvidersLoadBalancerIsAllowed) {
+  arguments_.region_file = dir_.Write("default.yaml", std::string(kRegion) + "    allowDefaultLoadBalancer: true\n");
+  const auto result =
+      Run("apiVersion: v1\nkind: Service\nmetadata: {name: db, namespace: acme}\n"
+          "spec: {type: LoadBalancer, selector: {app: db}, ports: [{port: 5432}]}\n");
+  EXPECT_THAT(result.output, AllOf(HasSubstr("type: LoadBalancer"), Not(HasSubstr("loadBalancerClass"))));
   ExpectDone(result.output);
 }
 

@@ -97,6 +97,27 @@ TEST_F(InitTest, NeverGuessesACountry) {
   EXPECT_THAT(Refusal({.hosting = {.profile = "scalway"}}), HasSubstr("scaleway"));
 }
 
+TEST_F(InitTest, NamesAnOfferOnAnotherCloudOnlyIfTheAdminDoes) {
+  AddNode("europe-west9", "europe-west9-a", "gce://project/europe-west9-a/node");
+  InitArguments arguments{.hosting = {.country = "FR", .locations = {"europe-west9"}}};
+  EXPECT_EQ(Region({}).profile, "google-cloud");
+  EXPECT_EQ(Region(arguments).profile, "google-cloud");
+  EXPECT_THAT(Region(arguments).locations.at(0).zones,
+              ElementsAre("europe-west9-a", "europe-west9-b", "europe-west9-c"));
+  arguments.hosting.profile = "s3ns-crypt3ns";
+  EXPECT_EQ(Region(arguments).profile, "s3ns-crypt3ns");
+}
+
+TEST_F(InitTest, AllowsAnOnDemandPodOrSaysWhyItCannot) {
+  AddScalewayNode("fr-par");
+  cluster.on_demand_pods = {{"cert-manager/cert-manager", "the solver", "--image", "quay.io/jetstack/solver:v1"}};
+  cluster.unrestricted_namespaces = {"legacy"};
+  const InitArguments arguments{.registries = {"registry.example"}};
+  EXPECT_THAT(Region(arguments).rules.images->registries, ElementsAre("registry.example", "quay.io/jetstack/solver"));
+  EXPECT_THAT(Run(arguments).output, AllOf(HasSubstr("Enforce will deny the solver: its image has no digest"),
+                                           HasSubstr("podSecurity: legacy")));
+}
+
 TEST_F(InitTest, TheAdminStatesALocation) {
   AddNode("paris", "b", "metal://1");
   AddNode("paris", "a", "metal://2");
@@ -151,7 +172,8 @@ TEST(ReadInventory, CountsWhatTenantsUseAndNamesWhatIsForbidden) {
   const auto inventory = ReadInventory(server);
   ASSERT_TRUE(inventory);
   EXPECT_THAT(inventory->load_balancer_classes, ElementsAre("example.com/fr"));
-  EXPECT_EQ(inventory->other_load_balancers, 2U);
+  EXPECT_EQ(inventory->other_load_balancers, 1U);
+  EXPECT_TRUE(inventory->has_default_load_balancer);
   EXPECT_THAT(inventory->containers_by_registry, ElementsAre(::testing::Pair("docker.io", 1U)));
   EXPECT_THAT(inventory->unread, ElementsAre("storageclasses"));
 }

@@ -95,6 +95,11 @@ struct Events final : kube::EventRecorder {
 };
 
 struct GateReconcilerTest : ::testing::Test {
+  // TemplatePoliciesOf has its own tests.
+  static std::vector<std::string> WithoutTemplates(std::vector<std::string> writes) {
+    std::erase_if(writes, [](const std::string& one) { return one.contains("templates"); });
+    return writes;
+  }
   std::vector<std::string> Look() {
     server.calls.clear();
     kube::test::FakeContext context({"", "france"});
@@ -155,16 +160,17 @@ TEST_F(GateReconcilerTest, OnlyWhatDiffersIsWritten) {
   auto region = Region();
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
   Put(region);
-  EXPECT_THAT(Look(), ElementsAre("replace validatingadmissionpolicies france.pods.rempart.dev",
-                                  "replace validatingadmissionpolicies france.bindings.rempart.dev",
-                                  "replace validatingadmissionpolicies france.nodes.rempart.dev",
-                                  "replace validatingadmissionpolicies france.namespaces.rempart.dev",
-                                  "create validatingadmissionpolicies france.daemonsets.rempart.dev",
-                                  "replace validatingadmissionpolicybindings france.pods.rempart.dev",
-                                  "replace validatingadmissionpolicybindings france.bindings.rempart.dev",
-                                  "replace validatingadmissionpolicybindings france.nodes.rempart.dev",
-                                  "replace validatingadmissionpolicybindings france.namespaces.rempart.dev",
-                                  "create validatingadmissionpolicybindings france.daemonsets.rempart.dev"));
+  EXPECT_THAT(WithoutTemplates(Look()),
+              ElementsAre("replace validatingadmissionpolicies france.pods.rempart.dev",
+                          "replace validatingadmissionpolicies france.bindings.rempart.dev",
+                          "replace validatingadmissionpolicies france.nodes.rempart.dev",
+                          "replace validatingadmissionpolicies france.namespaces.rempart.dev",
+                          "create validatingadmissionpolicies france.daemonsets.rempart.dev",
+                          "replace validatingadmissionpolicybindings france.pods.rempart.dev",
+                          "replace validatingadmissionpolicybindings france.bindings.rempart.dev",
+                          "replace validatingadmissionpolicybindings france.nodes.rempart.dev",
+                          "replace validatingadmissionpolicybindings france.namespaces.rempart.dev",
+                          "create validatingadmissionpolicybindings france.daemonsets.rempart.dev"));
   EXPECT_THAT(events.notes, IsEmpty()) << "nobody else changed anything";
 }
 
@@ -212,14 +218,15 @@ TEST_F(GateReconcilerTest, PodsAreMendedWhereTheServerCanAndNoTaintDoesThatJob) 
   Put(region);
   EXPECT_THAT(Look(), Not(Contains(HasSubstr("mutating")))) << "not served";
   caches.ServeMutation();
-  EXPECT_THAT(Look(), ElementsAre("create mutatingadmissionpolicies france.placement.rempart.dev",
-                                  "create mutatingadmissionpolicybindings france.placement.rempart.dev",
-                                  "create mutatingadmissionpolicies france.daemonsets.rempart.dev",
-                                  "create mutatingadmissionpolicybindings france.daemonsets.rempart.dev",
-                                  "create mutatingadmissionpolicies france.pod-security.rempart.dev",
-                                  "create mutatingadmissionpolicybindings france.pod-security.rempart.dev",
-                                  "delete validatingadmissionpolicybindings france.daemonsets.rempart.dev",
-                                  "delete validatingadmissionpolicies france.daemonsets.rempart.dev"));
+  EXPECT_THAT(WithoutTemplates(Look()),
+              ElementsAre("create mutatingadmissionpolicies france.placement.rempart.dev",
+                          "create mutatingadmissionpolicybindings france.placement.rempart.dev",
+                          "create mutatingadmissionpolicies france.daemonsets.rempart.dev",
+                          "create mutatingadmissionpolicybindings france.daemonsets.rempart.dev",
+                          "create mutatingadmissionpolicies france.pod-security.rempart.dev",
+                          "create mutatingadmissionpolicybindings france.pod-security.rempart.dev",
+                          "delete validatingadmissionpolicybindings france.daemonsets.rempart.dev",
+                          "delete validatingadmissionpolicies france.daemonsets.rempart.dev"));
   const Json policy = server.objects.at({api::GateKind::kMutation, "france.placement.rempart.dev"});
   EXPECT_EQ(policy["spec"]["failurePolicy"], "Ignore");
   EXPECT_THAT(Look(), IsEmpty());

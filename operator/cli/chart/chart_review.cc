@@ -1,0 +1,136 @@
+#include "operator/cli/chart/chart_review.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+
+#include "operator/cli/chart/chart_changes.h"
+#include "operator/cli/chart/chart_permissions.h"
+#include "operator/cli/fix/image_name.h"
+#include "operator/cli/fix/image_uses.h"
+#include "operator/cli/manifests/judged_objects.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+#include "src/crypto/digest.h"
+
+namespace rempart::cli {
+namespace {
+
+constexpr std::size_t kMaxReviewLine = 400, kShownFindings = 20, kShownDetails = 8;
+
+// Approvers paste the name into a shell. Two names never become one.
+std::string SafeName(const std::string& name) {
+  constexpr std::size_t kMaxName = 200;
+  std::string safe = name.substr(0, kMaxName);
+  std::ranges::replace_if(
+      safe,
+      [](unsigned char c) { return std::isalnum(c) == 0 && !std::string_view("/.:-_").contains(static_cast<char>(c)); },
+      '_');
+  if (safe.starts_with('-')) safe.front() = '_';
+  return safe == name ? safe : safe + "-" + crypto::Sha256Hex(name).substr(0, 12);
+}
+
+// Returns each violation as a line, by rule.
+std::map<std::string, std::set<std::string>> FindViolations(const RenderedChart& chart, const Judge& evaluate) {
+  std::map<std::string, std::set<std::string>> found;
+  for (const auto& [key, forms] : chart.objects) {
+    const auto add = [&, &object_key = key](const std::string& prefix, const Json& part) {
+      // The images come from the release, and not from the review's values.
+      for (const Violation& one : evaluate(part).value_or(std::vector<Violation>()))
+        if (!one.rule.starts_with("RP-3"))
+          found[one.rule].insert(
+              fmt::format("{} {}: {}", object_key.Name(), FieldInManifest(prefix, one.field), one.message));
+    };
+    for (Json object : forms) {
+      if (IsTestHook(object)) continue;
+      if (!key.ns.empty()) ObjectAt(object, "metadata")["namespace"] = key.ns;
+      ForEachJudged(std::move(object), add);
+    }
+  }
+  return found;
+}
+
+ChartFindings FindNewViolations(const RenderedChart& before, const RenderedChart& after, const Judge& evaluate) {
+  ChartFindings findings;
+  if (!evaluate) return findings;
+  auto old = FindViolations(before, evaluate);
+  for (const auto& [rule, lines] : FindViolations(after, evaluate)) {
+    ChartFinding finding{rule, "Enforce mode denies this"};
+    std::ranges::set_difference(lines, old[rule], std::back_inserter(finding.details));
+    if (!finding.details.empty()) findings.push_back(std::move(finding));
+  }
+  return findings;
+}
+
+ChartFindings FindUnreleasedImages(const RenderedChart& chart, const std::vector<std::string>& repositories) {
+  std::map<std::string, std::set<std::string>> users;
+  for (const auto& [key, forms] : chart.objects) {
+    if (key.kind == "Secret" || IsTestHook(forms.front())) continue;
+    for (const ImageUse& use : FindImageUses(forms.back())) {
+      const std::string path = ParseImage(use.image).Path();
+      const auto has_it = [&](const std::string& repository) { return path.ends_with("/" + repository); };
+      if (use.kind != ImageUse::Kind::kMention && std::ranges::none_of(repositories, has_it))
+        users[use.image].insert(key.Name());
+    }
+  }
+  ChartFindings findings;
+  for (const auto& [image, names] : users)
+    findings.push_back({"", fmt::format("{} in {}", image, fmt::join(names, ", "))});
+  return findings;
+}
+
+std::string DescribeFinding(const ChartFinding& finding, bool all) {
+  std::string text = fmt::format("    {}{}\n", finding.name.empty() ? "" : "! " + SafeName(finding.name) + ": ",
+                                 Printable(finding.text, kMaxReviewLine));
+  const std::size_t shown =
+      all || !finding.name.empty() ? finding.details.size() : std::min(finding.details.size(), kShownDetails);
+  for (std::size_t i = 0; i < shown; ++i) text += "        " + Printable(finding.details[i], kMaxReviewLine) + "\n";
+  if (shown < finding.details.size())
+    text += fmt::format("        and {} more: add --all\n", finding.details.size() - shown);
+  return text;
+}
+
+}  // namespace
+
+std::set<std::string> ChartReview::NamesToAccept() const {
+  std::set<std::string> names;
+  for (const Section& section : sections)
+    for (const ChartFinding& one : section.findings)
+      if (!one.name.empty()) names.insert(SafeName(one.name));
+  return names;
+}
+
+std::string ChartReview::Describe(bool all) const {
+  if (sections.empty()) return "  No rendered object changes.\n";
+  std::string text;
+  for (const auto& [title, findings] : sections) {
+    text += fmt::format("  {}: {}\n", title, findings.size());
+    std::size_t informing = 0;
+    for (const ChartFinding& one : findings)
+      if (all || !one.name.empty() || ++informing <= kShownFindings) text += DescribeFinding(one, all);
+    if (informing > kShownFindings) text += fmt::format("    and {} more: add --all\n", informing - kShownFindings);
+  }
+  return text;
+}
+
+Result<ChartReview> ReviewChart(const RenderedChart& before, const RenderedChart& after,
+                                const std::vector<std::string>& repositories, const Judge& evaluate) {
+  auto permissions = FindNewPermissions(before, after);
+  if (!permissions) return Fail(std::move(permissions).error());
+  ChartReview review{
+      {{"New permissions", *std::move(permissions)},
+       {"Objects outside the namespace (a rollback does not undo CRDs)", FindClusterChanges(before, after)},
+       {"New violations", FindNewViolations(before, after, evaluate)},
+       {"Images that the release lacks", FindUnreleasedImages(after, repositories)},
+       {"Not shown by rendering", FindUnrendered(before, after)},
+       {"Not undone by a rollback", FindIrreversible(before, after)},
+       {"Changed objects", FindChangedObjects(before, after)}}};
+  std::erase_if(review.sections, [](const ChartReview::Section& one) { return one.findings.empty(); });
+  for (ChartReview::Section& section : review.sections)
+    for (ChartFinding& one : section.findings)
+      if (after.random_names.contains(one.name)) one.name = one.name.substr(0, one.name.find('/')) + "/RANDOM";
+  return review;
+}
+
+}  // namespace rempart::cli

@@ -1,0 +1,35 @@
+// Keeps the plugin's writes from being undone by GitOps tools, or says that they will be. Pure; any thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "operator/cli/common/command_result.h"
+#include "src/base/json.h"
+
+namespace rempart::cli {
+
+// Flux takes over the fields of every manager whose name starts with "kubectl", and removes those that Git lacks.
+inline constexpr const char* kPluginManagerQuery = "fieldManager=rempart-plugin";
+
+// Returns the object's managedFields with what earlier plugins wrote as kubectl-rempart under today's name; null if
+// there is nothing to rename.
+Json RenamePluginManager(const Json& object);
+
+struct GitConflict {
+  bool syncs = false;   // a controller reverts the change by itself, and not only at somebody's next apply
+  std::string message;  // who sets which field, and what to commit; with a final newline
+  std::map<std::string, std::string> annotations{};
+};
+
+// Finds a manifest that gives a field of the merge patch another value.
+std::optional<GitConflict> FindGitConflict(const Json& object, const Json& merge_patch);
+
+// Returns the patch with annotations from which the next command learns that Git sets these fields.
+Json RememberGitConflict(const std::optional<GitConflict>& conflict, Json merge_patch);
+
+// Adds the conflict to the result of a command that has made its change. A change that will not last is a failure.
+void ReportGitConflict(const std::optional<GitConflict>& conflict, CommandResult& result);
+
+}  // namespace rempart::cli

@@ -1,0 +1,53 @@
+#include "src/oci/layout/chart_archive.h"
+
+#include <archive.h>
+#include <archive_entry.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <memory>
+
+#include "src/base/printable.h"
+#include "src/oci/layout/layout_format.h"
+
+namespace rempart::oci {
+
+Result<ChartFiles> ReadChartArchive(std::string_view bytes) {
+  constexpr la_int64_t kMaxBytes = la_int64_t{100} << 20U;
+  constexpr int kMaxFiles = 20'000;
+  constexpr std::size_t kMaxPath = 1024;
+  const std::unique_ptr<archive, decltype(&archive_read_free)> tar(archive_read_new(), archive_read_free);
+  if (!tar) return Fail(Error::Transient("out of memory"));
+  const auto damaged = [&] { return Fail(Error::Invalid("it is not a valid .tgz: " + WhyArchiveFailed(tar.get()))); };
+  if (archive_read_support_format_tar(tar.get()) != ARCHIVE_OK ||
+      archive_read_support_filter_gzip(tar.get()) != ARCHIVE_OK ||
+      archive_read_open_memory(tar.get(), bytes.data(), bytes.size()) != ARCHIVE_OK)
+    return damaged();
+  ChartFiles files;
+  la_int64_t left = kMaxBytes;
+  for (int count = 0; count <= kMaxFiles; ++count) {
+    archive_entry* entry = nullptr;
+    const int result = archive_read_next_header(tar.get(), &entry);
+    if (result == ARCHIVE_EOF) return files;
+    if (result < ARCHIVE_WARN) return damaged();  // it warns of names that are not in the locale's charset
+    const la_int64_t size = archive_entry_size(entry);
+    // The second count includes extended headers.
+    if (size < 0 || size > left || archive_filter_bytes(tar.get(), 0) > 2 * kMaxBytes)
+      return Fail(Error::Invalid(fmt::format("it has more than {} MiB unpacked", kMaxBytes >> 20U)));
+    left -= size;
+    const char* name = archive_entry_pathname(entry);
+    std::string path = name == nullptr ? "" : name;
+    if (path.empty() || path.size() > kMaxPath) return Fail(Error::Invalid("it has a file without a usable name"));
+    if (archive_entry_filetype(entry) == AE_IFDIR) continue;
+    std::ranges::replace(path, '\\', '/');  // as Helm reads it
+    path = std::filesystem::path(path.substr(path.find('/') + 1)).lexically_normal();
+    std::string content(static_cast<std::size_t>(size), '\0');
+    if (size > 0 && archive_read_data(tar.get(), content.data(), content.size()) != size) return damaged();
+    if (const auto [it, added] = files.try_emplace(path, content); !added && it->second != content)
+      return Fail(Error::Invalid(fmt::format("it has two different files named {}", Printable(path, 200))));
+  }
+  return Fail(Error::Invalid(fmt::format("it has more than {} files", kMaxFiles)));
+}
+
+}  // namespace rempart::oci

@@ -1,0 +1,18 @@
+// Reads the files of a Helm chart's .tgz into memory. Pure; any thread.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "src/base/result.h"
+
+namespace rempart::oci {
+
+// The content of each file, by its path without the chart's own folder: "templates/web.yaml".
+using ChartFiles = std::map<std::string, std::string>;
+
+// Errors: kInvalid, also above Helm's own limit of 100 MiB unpacked.
+Result<ChartFiles> ReadChartArchive(std::string_view bytes);
+
+}  // namespace rempart::oci

@@ -1,0 +1,170 @@
+#include "operator/cli/chart/chart_review.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace rempart::cli::chart_review_test {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+
+constexpr const char* kRbac = "rbac.authorization.k8s.io/v1";
+constexpr const char* kReadSecrets = "{apiGroups: [''], resources: [secrets], verbs: [get]}";
+
+std::string Manifest(const std::string& version, const std::string& kind, const std::string& metadata,
+                     const std::string& rest) {
+  return fmt::format("---\napiVersion: {}\nkind: {}\nmetadata: {{{}}}\n{}\n", version, kind, metadata, rest);
+}
+
+std::string Binding(const std::string& kind, const std::string& role_kind, const std::string& role,
+                    const std::string& account = "shop") {
+  return Manifest(kRbac, kind, "name: " + role,
+                  fmt::format("roleRef: {{kind: {}, name: {}}}\nsubjects: [{{kind: ServiceAccount, name: {}, "
+                              "namespace: tenant}}]",
+                              role_kind, role, account));
+}
+
+std::string Grant(const std::string& kind, const std::string& name, const std::string& rule,
+                  const std::string& account = "shop") {
+  return Manifest(kRbac, kind, "name: " + name, "rules: [" + rule + "]") +
+         Binding(kind + "Binding", kind, name, account);
+}
+
+RenderedChart Rendered(const std::string& output) {
+  RenderedChart chart;
+  const Status added = AddRendered(output, chart);
+  EXPECT_TRUE(added) << added.error().message;
+  return chart;
+}
+
+ChartReview Review(const std::string& before, const std::string& after) {
+  return ReviewChart(Rendered(before), Rendered(after), {}, {}).value();
+}
+
+TEST(ChartReview, NeedsAcceptanceForEachPermissionThatIsWider) {
+  const std::string named = "{apiGroups: [''], resources: [secrets], verbs: [get], resourceNames: [tls]}";
+  const std::string own = Grant("Role", "a", kReadSecrets);
+  const auto with = [](const char* rule) { return Grant("Role", "a", rule); };
+  const std::vector<std::pair<std::string, std::string>> narrow_and_wide = {
+      {"", own},
+      {Grant("Role", "a", named), own},
+      {own, Grant("ClusterRole", "a", kReadSecrets)},
+      {own, with("{apiGroups: [''], resources: [secrets], verbs: ['*']}")},
+      {own, with("{apiGroups: ['*'], resources: [secrets], verbs: [get]}")},
+      {own, with("{apiGroups: [''], resources: ['*'], verbs: [get]}")},
+      {with("{apiGroups: [''], resources: [pods/exec], verbs: [get]}"),
+       with("{apiGroups: [''], resources: ['*/exec'], verbs: [get]}")},
+      {own, own + Grant("Role", "b", kReadSecrets, "other")},
+      {own, own + Manifest("v1", "Pod", "name: a", "spec: {serviceAccountName: deployer}")},
+      {own, own + Manifest("mutations.gatekeeper.sh/v1", "Assign", "name: a", "")},
+      {own, own + Manifest(kRbac, "ClusterRoleBindingList", "name: x",
+                           "items: [{metadata: {name: y}, roleRef: {kind: ClusterRole, name: cluster-admin}, "
+                           "subjects: [{kind: User, name: u}]}]")},
+      {own, own + Binding("RoleBinding", "ClusterRole", "admin")},
+      {own, own + Grant("ClusterRole", "b", "{nonResourceURLs: [/metrics], verbs: [get]}")},
+      {"", Manifest(kRbac, "ClusterRole", "name: a, labels: {rbac.authorization.k8s.io/aggregate-to-view: 'true'}",
+                    fmt::format("rules: [{}]", kReadSecrets))},
+      {"", Manifest(kRbac, "ClusterRole", "name: a", "aggregationRule: {clusterRoleSelectors: [{}]}") +
+               Binding("ClusterRoleBinding", "ClusterRole", "a")}};
+  for (const auto& [narrow, wide] : narrow_and_wide) {
+    EXPECT_EQ(Review(narrow, wide).NamesToAccept().size(), 1U) << wide;
+    EXPECT_THAT(Review(wide, narrow).NamesToAccept(), IsEmpty()) << wide;
+  }
+  EXPECT_THAT(Review(own, Grant("Role", "renamed", kReadSecrets)).NamesToAccept(), IsEmpty());
+}
+
+TEST(ChartReview, AnEmptyRoleDoesNotHideABindingToABuiltInOne) {
+  EXPECT_THAT(Review("", Grant("ClusterRole", "cluster-admin", "")).Describe(false),
+              HasSubstr("all permissions of ClusterRole/cluster-admin"));
+}
+
+TEST(ChartReview, ShowsTheMostDangerousPermissionFirst) {
+  const std::string text = Review("", Grant("Role", "a", "{apiGroups: [''], resources: [pods], verbs: [get]}") +
+                                          Grant("ClusterRole", "z", kReadSecrets))
+                               .Describe(false);
+  EXPECT_LT(text.find("! ClusterRole/z"), text.find("! Role/a"));
+}
+
+TEST(ChartReview, RefusesMorePermissionsThanItCanCompare) {
+  std::string words;
+  for (int i = 0; i < 100; ++i) words += fmt::format("w{},", i);
+  const std::string rule = fmt::format("{{apiGroups: [{0}], resources: [{0}], verbs: [{0}]}}", words);
+  const auto review = ReviewChart({}, Rendered(Grant("Role", "a", rule)), {}, {});
+  ASSERT_FALSE(review);
+  EXPECT_THAT(review.error().message, HasSubstr("more than 200000 permissions"));
+}
+
+TEST(ChartReview, ACrdNeedsAcceptanceOnlyIfItDropsAVersionOrConverts) {
+  const auto crd = [](const std::string& spec) {
+    return Manifest("apiextensions.k8s.io/v1", "CustomResourceDefinition", "name: a.b", "spec: {" + spec + "}");
+  };
+  const std::string one = "versions: [{name: v1, served: true}]";
+  const std::string two = "versions: [{name: v1, served: true}, {name: v2, served: true}]";
+  EXPECT_THAT(Review(crd(one), crd(two)).NamesToAccept(), IsEmpty());
+  EXPECT_THAT(Review(crd(two), crd(one)).Describe(false),
+              AllOf(HasSubstr("! CustomResourceDefinition/a.b"), HasSubstr("no longer serves version v2")));
+  EXPECT_THAT(
+      Review(crd(one), crd(one + ", conversion: {webhook: {clientConfig: {url: 'https://x'}}}")).NamesToAccept(),
+      ElementsAre("CustomResourceDefinition/a.b"));
+  EXPECT_THAT(Review(crd(one), "").Describe(false), HasSubstr("can delete its data"));
+  EXPECT_THAT(Review(crd(one), Manifest("apiextensions.k8s.io/v1", "CustomResourceDefinition",
+                                        "name: a.b, annotations: {helm.sh/hook: pre-install}", "spec: {" + one + "}"))
+                  .Describe(false),
+              HasSubstr("can delete its data"));
+}
+
+TEST(ChartReview, AVersionLabelIsNoChangeButAnotherNamespaceIs) {
+  const auto in = [](const char* ns, const char* version) {
+    return Manifest("v1", "ConfigMap",
+                    fmt::format("name: a, namespace: {}, labels: {{helm.sh/chart: {}}}", ns, version), "");
+  };
+  EXPECT_EQ(Review(in("kube-system", "a-1"), in("kube-system", "a-2")).Describe(false),
+            "  No rendered object changes.\n");
+  EXPECT_THAT(Review(in("tenant", "a-1"), in("kube-system", "a-2")).NamesToAccept(), ElementsAre("ConfigMap/a"));
+}
+
+TEST(ChartReview, ShowsAChangeThatOnlyAnUpgradeMakes) {
+  const auto map = [](const std::string& value) {
+    return Manifest("v1", "ConfigMap", "name: a", "data: {a: " + value + "}");
+  };
+  EXPECT_THAT(Review(map("same"), map("same") + map("other")).Describe(false), HasSubstr(R"("same" -> "other")"));
+}
+
+TEST(ChartReview, AnInsertedElementIsOneChange) {
+  const auto pod = [](const std::string& args) {
+    return Manifest("v1", "Pod", "name: a", "spec: {args: [" + args + "]}");
+  };
+  EXPECT_EQ(Review(pod("a, c, d"), pod("a, b, c, d")).Describe(false),
+            "  Changed objects: 1\n    Pod/a\n        /spec/args/1: (none) -> \"b\"\n");
+}
+
+TEST(ChartReview, PrintsNoSecretInAList) {
+  const auto list = [](const char* password) {
+    return Manifest(
+        "v1", "SecretList", "name: all",
+        fmt::format("items: [{{apiVersion: v1, kind: Secret, metadata: {{name: a}}, data: {{p: {}}}}}]", password));
+  };
+  EXPECT_THAT(Review(list("hunter1"), list("hunter2")).Describe(true),
+              AllOf(HasSubstr("value not shown"), Not(HasSubstr("hunter"))));
+}
+
+TEST(ChartReview, SurvivesObjectsWhoseFieldsHaveOtherTypes) {
+  for (const char* odd : {"7", "text", "[1, [2], null]", "{a: b}", "null"}) {
+    std::string output;
+    for (const char* kind : {"Role", "ClusterRoleBinding", "CustomResourceDefinition", "APIService", "Pod"})
+      output += Manifest(kRbac, kind, fmt::format("name: a, labels: {0}, annotations: {0}", odd),
+                         fmt::format("rules: {0}\nsubjects: {0}\nroleRef: {0}\nspec: {0}\nwebhooks: {0}", odd));
+    EXPECT_THAT(Review("", output).Describe(true), HasSubstr("Changed objects: 5")) << odd;
+  }
+}
+
+}  // namespace
+}  // namespace rempart::cli::chart_review_test

@@ -108,6 +108,8 @@ Rule ReleaseWaveRule(const Bool& exception) {
 // ReplicaSets and Jobs that Kubernetes creates come from a template that was checked, and their pods are checked again.
 Rule ReleaseTemplateRule() { return ReleaseWaveRule(IsControllerManager() || IsClusterController()); }
 
+Bool ImageIsRestricted() { return RestrictionOfImage().Present(); }
+
 Bool OperatorReplacesImage(const Item& workload) {
   const Item labels = workload["metadata"]["labels"];
   const Text channel = labels[api::kChannelLabel].AsText(), image = It().AsText();

@@ -229,7 +229,11 @@ std::vector<Policy> EnforcedTemplatePoliciesOf(const std::vector<TemplateKinds>&
   const Bool is_replaced = context.rules.staged_releases ? OperatorReplacesImage(Variable(kHolder)) : Truth(false);
   std::vector<Rule> rules;
   rules.reserve(of_pods.size());
-  for (const Rule& rule : of_pods) rules.push_back(ForEnforcedTemplate(rule, is_replaced, mutates));
+  for (const Rule& rule : of_pods) {
+    Rule& added = rules.emplace_back(ForEnforcedTemplate(rule, is_replaced, mutates));
+    // A denial has only one policy's message, and that of ReleasePoliciesOf says that the release was withdrawn.
+    if (rule.id == "RP-303" && context.rules.staged_releases) added.holds = added.holds || ImageIsRestricted();
+  }
   const auto selector = std::ranges::find(of_pods, std::string_view(kSelectorRule), &Rule::id);
   std::vector<Policy> policies;
   for (TemplateKinds kinds : all) {

@@ -55,6 +55,8 @@ inline constexpr char kTokenExpiryRule[] = "RP-710";
 // RP-304 for pod templates, see ReleasePoliciesOf.
 Rule ReleaseTemplateRule();
 
+// Whether RP-304 decides where the image It() may run.
+Bool ImageIsRestricted();
 // Whether the workload follows a channel that has the repository of the image It().
 Bool OperatorReplacesImage(const Item& workload);
 // RP-202 for the creation of a node at one of the region's places, see RegistrationPolicyOf.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <re2/re2.h>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
@@ -44,7 +45,9 @@ Result<std::string> RunHelmTemplate(const cli::HelmInput& input) {
   if (mkdtemp(folder.data()) == nullptr)
     return Fail(Error::Transient("create " + folder + ": " + std::generic_category().message(errno)));
   auto output = RunHelmIn(folder, input);
-  if (!output && output.error().message.contains("runtime: out of memory"))
+  // Go's runtime has several wordings, each with a long stack trace.
+  static const re2::RE2 out_of_memory("fatal error: [a-z: ]*(out of memory|cannot allocate memory)");
+  if (!output && re2::RE2::PartialMatch(output.error().message, out_of_memory))
     output = Fail(Error::Invalid("helm template: needs more than 2 GiB of memory"));
   std::error_code ignored;
   std::filesystem::remove_all(folder, ignored);

@@ -171,7 +171,7 @@ def test_values_switch_a_permission_on(shop: Shop, work: Path) -> None:
 @pytest.mark.parametrize(("version", "template", "refusal"), [
     ("1.4.1", "{{ range until 100000 }}{{ range until 100000 }}{{ end }}{{ end }}", "20"),
     ("1.4.2", '{{ repeat 40000 (printf "# %s\\n" (repeat 1000 "x")) }}a: b', "wrote more than"),
-    ("1.4.3", '{{ range until 100000 }}{{ repeat 10000000 "x" }}{{ end }}', "more than 2 GiB of memory"),
+    ("1.4.3", '{{ range until 100000 }}{{ repeat 10000000 "x" }}{{ end }}', "helm template"),  # memory or time, by the load
     ("1.4.4", '{{ fail (printf "%c[2Jneeds a licence" 27) }}', "needs a licence"),
 ], ids=["endless", "output", "memory", "failure"])
 def test_chart_that_does_not_render_is_approved_only_as_unseen(shop: Shop, version: str, template: str, refusal: str) -> None:

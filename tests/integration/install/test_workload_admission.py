@@ -134,6 +134,10 @@ def test_cron_job_follows_a_release_and_its_rollback(api: Api, supplier: Supplie
     supplier.cluster.rempart("release", "rollback", "web", "--to", "1.0.0")
     wait_for_image("1.0.0")
     supplier.wait_for_state("1.1.0", "Aborted")
+    api.wait_for("PerimeterParameters", "france", lambda one: supplier.digest("1.1.0") not in one["spec"]["released"])
+    again = workload("Deployment", "again", pod_spec(supplier.image("1.1.0")))
+    wait_until("the denial of its pod", lambda: dry_run(api, pod("again", pod_spec(supplier.image("1.1.0"))), "acme").denied("RP-303"))
+    assert dry_run(api, again, "acme").denied("aborted or rolled back")
 
 
 def test_label_without_effect_gets_a_warning(api: Api) -> None:

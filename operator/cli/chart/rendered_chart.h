@@ -41,7 +41,7 @@ struct RenderedChart {
   std::map<ChartObjectKey, std::vector<Json>> objects;
   // JSON pointers to the fields that differ between two equal renders, such as generated passwords.
   std::map<ChartObjectKey, std::set<std::string>> random_fields;
-  std::set<std::string> random_names;   // of objects that each render names anew, as ChartObjectKey::Name
+  std::set<std::string> random_names;   // of objects with a new name in each render, as ChartObjectKey::Name
   std::set<std::string> unknown_kinds;  // "Assign.mutations.gatekeeper.sh": they may be cluster-scoped
   oci::ChartFiles files;
   std::set<std::string> rendered_files;

@@ -89,6 +89,18 @@ TEST_F(ScanGaps, TheDatabasesAgeCanBeLimited) {
   EXPECT_THAT(Scan(report), HasSubstr("was older than 48h"));
 }
 
+TEST_F(ScanGaps, OfTwoScansInTheSameSecondTheNewerDatabaseCounts) {
+  Scans().max_database_age = 48h;
+  for (int hours = 1; hours <= 16; ++hours) {  // the reports' digests sort either way
+    Json report = Grype("Low");
+    report["scanner"]["db"]["lastUpdate"] = FormatTime(kNow - 96h - hours * 1h);
+    EXPECT_THAT(Scan(report), HasSubstr("GAP-OLD-DATABASE"));
+    report["scanner"]["db"]["lastUpdate"] = FormatTime(kNow - hours * 1h);
+    Attest("scanner", kScan, report);
+    EXPECT_EQ(Checks().back().message, "nothing above Medium") << hours;
+  }
+}
+
 TEST_F(ScanGaps, NeitherASeverityNorVexLetsAGapPass) {
   Scans().max_severity = api::Severity::kCritical;
   Scans().allow_unknown = true;

@@ -58,8 +58,8 @@ def encryption(checks: Checks, service: Service) -> None:
     checks.equal("decrypting gives the text back", b64decode(plain).decode(), TEXT)
     empty = transit.encrypt_data(key, plaintext="")["data"]["ciphertext"]
     checks.equal("so it does with an empty one", transit.decrypt_data(key, ciphertext=empty)["data"]["plaintext"], "")
-    # Unoptimised and under ThreadSanitizer, a megabyte can take longer than the service allows a request.
-    kilobytes = 100 if "TSAN_OPTIONS" in os.environ else 1000
+    # Unoptimised and under a sanitizer, a megabyte can take longer than the service allows a request.
+    kilobytes = 100 if {"ASAN_OPTIONS", "TSAN_OPTIONS"} & os.environ.keys() else 1000
     large = base64(b"\x00\xff" * 500 * kilobytes)
     sealed = transit.encrypt_data(key, plaintext=large)["data"]["ciphertext"]
     checks.that(f"and with {kilobytes} kB", transit.decrypt_data(key, ciphertext=sealed)["data"]["plaintext"] == large)

@@ -90,6 +90,117 @@ spec:
                     maxItems: 100
                     type: array
                     x-kubernetes-list-type: set
+                  identity:
+                    description: Requires a login from a listed issuer for writes and exec in the region's namespaces, and limits the service account tokens that can be requested there. Admission cannot see reads.
+                    properties:
+                      enforcement:
+                        default: Audit
+                        description: The mode of the identity rules. It does not follow spec.enforcement.
+                        enum:
+                        - Audit
+                        - Warn
+                        - Enforce
+                        type: string
+                      except:
+                        description: Break-glass accounts and controllers that need no login, as group:<name> or user:<name>. The group system:masters is not excepted unless it is listed.
+                        items:
+                          maxLength: 253
+                          minLength: 6
+                          pattern: ^(group|user):.+$
+                          type: string
+                          x-kubernetes-validations:
+                          - message: must be a whole name of at most 253 bytes, not a prefix
+                            rule: '!self.endsWith('':'') && size(bytes(self)) <= 253'
+                        maxItems: 50
+                        type: array
+                        x-kubernetes-list-type: set
+                      issuers:
+                        description: The identity providers that people log in with.
+                        items:
+                          properties:
+                            clientID:
+                              description: The tokens' audience, for kubectl rempart identity config; kubernetes if unset.
+                              maxLength: 253
+                              pattern: ^[!-~]+$
+                              type: string
+                            groupsClaim:
+                              description: The claim with the user's groups, for that command; groups if unset.
+                              maxLength: 253
+                              pattern: ^[!-~]+$
+                              type: string
+                            name:
+                              description: The issuer's name in messages and reports.
+                              maxLength: 63
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              type: string
+                            require:
+                              additionalProperties:
+                                items:
+                                  maxLength: 100
+                                  pattern: ^[!-~]+$
+                                  type: string
+                                maxItems: 8
+                                minItems: 1
+                                type: array
+                                x-kubernetes-list-type: set
+                              description: A login needs one of the listed values for each key of its userInfo.extra, such as rempart.dev/amr. If unset, it needs a token with a jti claim.
+                              maxProperties: 3
+                              minProperties: 1
+                              type: object
+                              x-kubernetes-validations:
+                              - message: write each key like rempart.dev/amr, in at most 63 characters
+                                rule: self.all(key, size(key) <= 63 && key.matches('^[a-z0-9.-]+/[a-z0-9._-]+$'))
+                            url:
+                              description: The tokens' iss claim. A login whose extra rempart.dev/iss differs is denied.
+                              maxLength: 253
+                              pattern: ^https://[!-~]+$
+                              type: string
+                            usernameClaim:
+                              description: The claim with the user's name, for that command; sub if unset.
+                              maxLength: 253
+                              pattern: ^[!-~]+$
+                              type: string
+                            usernamePrefix:
+                              description: What the API server puts before the names of this issuer's users.
+                              maxLength: 253
+                              pattern: ^[!-~]+$
+                              type: string
+                              x-kubernetes-validations:
+                              - message: 'overlaps Kubernetes'' own prefix system:; choose another, like acme:'
+                                rule: '!self.startsWith(''system:'') && !''system:''.startsWith(self)'
+                          required:
+                          - name
+                          - usernamePrefix
+                          type: object
+                        maxItems: 16
+                        minItems: 1
+                        type: array
+                        x-kubernetes-list-map-keys:
+                        - name
+                        x-kubernetes-list-type: map
+                        x-kubernetes-validations:
+                        - message: one usernamePrefix starts with another; give each issuer its own, and end it with a colon
+                          rule: self.all(a, self.all(b, a.name == b.name || !a.usernamePrefix.startsWith(b.usernamePrefix)))
+                      maxTokenDuration:
+                        default: 1h
+                        description: The longest life of a requested service account token, from 10m to 24h.
+                        maxLength: 40
+                        pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration from 10m to 24h, like 1h
+                          rule: duration(self) >= duration('10m') && duration(self) <= duration('24h')
+                      supportIssuer:
+                        description: The issuer that support staff must come from. Approvers must then come from another.
+                        maxLength: 63
+                        type: string
+                    required:
+                    - issuers
+                    type: object
+                    x-kubernetes-validations:
+                    - fieldPath: .supportIssuer
+                      message: must name one of at least two issuers
+                      rule: '!has(self.supportIssuer) || size(self.issuers) > 1 && self.issuers.exists(one, one.name == self.supportIssuer)'
                   nodeIdentity:
                     description: Who may change the location and provider ID of a node in the region, and must confirm the location that a joining node reports.
                     items:
@@ -853,6 +964,8 @@ spec:
                   - storage
                   - access.admins
                   - access.exec
+                  - access.identity
+                  - access.identity.issuers.require
                   - access.nodeIdentity
                   - access.nodeProxy
                   - hosting.locations
@@ -894,6 +1007,14 @@ spec:
               message: removing the last entry would let everyone whom RBAC allows use nodes/proxy; write [nobody] to allow no one, or add access.nodeProxy to spec.unrestricted
               reason: FieldValueForbidden
               rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || size(oldSelf.?access.?nodeProxy.orValue([])) == 0 || !has(self.access) || size(self.?access.?nodeProxy.orValue([])) > 0 || has(self.unrestricted) && 'access.nodeProxy' in self.unrestricted
+            - fieldPath: .access.identity
+              message: removing it would admit every login; set its enforcement to Audit first, or add access.identity to spec.unrestricted
+              reason: FieldValueForbidden
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || oldSelf.?access.?identity.?enforcement.orValue('') != 'Enforce' || self.?access.?identity.hasValue() || has(self.unrestricted) && ('access.identity' in self.unrestricted || 'access' in self.unrestricted)
+            - fieldPath: .access.identity.issuers
+              message: removing an issuer's last requirement would admit logins without MFA; remove the issuer to allow none, or add access.identity.issuers.require to spec.unrestricted
+              reason: FieldValueForbidden
+              rule: has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) || !oldSelf.?access.?identity.hasValue() || self.?access.?identity.?enforcement.orValue('') != 'Enforce' || self.access.identity.issuers.all(now, has(now.require) || !oldSelf.access.identity.issuers.exists(old, old.name == now.name && has(old.require))) || has(self.unrestricted) && 'access.identity.issuers.require' in self.unrestricted
             - fieldPath: .images.registries
               message: removing the last entry would allow every registry; write [none.invalid] to allow none, or add images.registries to spec.unrestricted
               reason: FieldValueForbidden
@@ -969,7 +1090,7 @@ spec:
             - fieldPath: .unrestricted
               message: names an allow-list or a section that is set; remove its name from spec.unrestricted
               reason: FieldValueForbidden
-              rule: '!has(self.unrestricted) || !self.unrestricted.exists(name, name == ''access'' && has(self.access) || name == ''images'' && has(self.images) || name == ''keys'' && has(self.keys) || name == ''network'' && has(self.network) || name == ''storage'' && has(self.storage) || name == ''access.admins'' && size(self.?access.?admins.orValue([])) > 0 || name == ''access.exec'' && size(self.?access.?exec.orValue([])) > 0 || name == ''access.nodeIdentity'' && size(self.?access.?nodeIdentity.orValue([])) > 0 || name == ''access.nodeProxy'' && size(self.?access.?nodeProxy.orValue([])) > 0 || name == ''images.registries'' && size(self.?images.?registries.orValue([])) > 0 || name == ''storage.classes'' && size(self.?storage.?classes.orValue([])) > 0 || name == ''storage.provisioners'' && size(self.?storage.?provisioners.orValue([])) > 0 || name == ''network.ranges'' && size(self.?network.?ranges.orValue([])) > 0 || name == ''storage.snapshotClasses'' && self.?storage.?snapshotClasses.hasValue() || name == ''network.ingressClasses'' && self.?network.?ingressClasses.hasValue() || name == ''network.gatewayClasses'' && self.?network.?gatewayClasses.hasValue() || name == ''network.hosts'' && self.?network.?hosts.hasValue() || name == ''network.egress'' && self.?network.?egress.hasValue() || name == ''hosting.locations'' && has(self.hosting.locations) || name == ''keys.providers'' && self.?keys.?providers.hasValue() || name == ''keys.providers.addresses'' && self.?keys.?providers.hasValue() && self.keys.providers.all(one, has(one.addresses)) || name == ''network.egress.ports'' && self.?network.?egress.hasValue() && self.network.egress.all(one, has(one.ports)))'
+              rule: '!has(self.unrestricted) || !self.unrestricted.exists(name, name == ''access'' && has(self.access) || name == ''images'' && has(self.images) || name == ''keys'' && has(self.keys) || name == ''network'' && has(self.network) || name == ''storage'' && has(self.storage) || name == ''access.admins'' && size(self.?access.?admins.orValue([])) > 0 || name == ''access.exec'' && size(self.?access.?exec.orValue([])) > 0 || name == ''access.nodeIdentity'' && size(self.?access.?nodeIdentity.orValue([])) > 0 || name == ''access.nodeProxy'' && size(self.?access.?nodeProxy.orValue([])) > 0 || name == ''access.identity'' && self.?access.?identity.hasValue() || name == ''access.identity.issuers.require'' && self.?access.?identity.hasValue() && self.access.identity.issuers.all(one, has(one.require)) || name == ''images.registries'' && size(self.?images.?registries.orValue([])) > 0 || name == ''storage.classes'' && size(self.?storage.?classes.orValue([])) > 0 || name == ''storage.provisioners'' && size(self.?storage.?provisioners.orValue([])) > 0 || name == ''network.ranges'' && size(self.?network.?ranges.orValue([])) > 0 || name == ''storage.snapshotClasses'' && self.?storage.?snapshotClasses.hasValue() || name == ''network.ingressClasses'' && self.?network.?ingressClasses.hasValue() || name == ''network.gatewayClasses'' && self.?network.?gatewayClasses.hasValue() || name == ''network.hosts'' && self.?network.?hosts.hasValue() || name == ''network.egress'' && self.?network.?egress.hasValue() || name == ''hosting.locations'' && has(self.hosting.locations) || name == ''keys.providers'' && self.?keys.?providers.hasValue() || name == ''keys.providers.addresses'' && self.?keys.?providers.hasValue() && self.keys.providers.all(one, has(one.addresses)) || name == ''network.egress.ports'' && self.?network.?egress.hasValue() && self.network.egress.all(one, has(one.ports)))'
           status:
             default:
               observedGeneration: -1

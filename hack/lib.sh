@@ -205,6 +205,10 @@ node_tools_dir() { say "$CACHE/conda/node-tools-$(cat - "$NETWORK_POLICIES_MODUL
 FLUX_MODULE=$ROOT/tests/integration/flux-sync
 flux_dir() { say "$CACHE/tools/flux-$(cat "$FLUX_MODULE"/{go.mod,main.go} | cksum | cut -d' ' -f1)"; }
 
+# oidc_dir: where `hack/bootstrap oidc` puts the npm packages of the tests' OIDC provider, if there is npm
+OIDC_PACKAGE=$ROOT/tests/integration/oidc-provider
+oidc_dir() { say "$CACHE/tools/oidc-$(cksum <"$OIDC_PACKAGE/package-lock.json" | cut -d' ' -f1)"; }
+
 # pod_security_fixtures: where the pods are that Pod Security admission's own tests hold to the level restricted, in its
 # newest version: pass/*.yaml and fail/*.yaml, as hack/bootstrap takes them from the module that hack/control-plane pins
 pod_security_fixtures() { say "$(tools_dir)/pod-security-restricted"; }

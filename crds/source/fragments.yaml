@@ -121,6 +121,11 @@ identity:
   maxLength: 253
   pattern: ^(group|user):.+$
 
+login_word:
+  type: string
+  maxLength: 253
+  pattern: ^[!-~]+$
+
 image_digest:
   type: string
   maxLength: 71

@@ -106,6 +106,16 @@ spec:
               host:
                 description: Who hosts it, by legal name.
                 type: string
+              pue:
+                description: The site's power usage effectiveness, as the authorities declare it.
+                type: number
+              renewablePercent:
+                description: The site's share of renewable energy, as the authorities declare it.
+                type: number
+              reportingYear:
+                description: The year that pue and renewablePercent are for.
+                type: integer
+                format: int32
               issuedAt:
                 description: When the statement was issued.
                 type: string

@@ -95,6 +95,26 @@ spec:
               message: >-
                 removing the last entry would let everyone whom RBAC allows use nodes/proxy; write [nobody] to allow no one,
                 or add access.nodeProxy to spec.unrestricted
+            - fieldPath: .access.identity
+              reason: FieldValueForbidden
+              rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
+                oldSelf.?access.?identity.?enforcement.orValue('') != 'Enforce' || self.?access.?identity.hasValue() ||
+                has(self.unrestricted) && ('access.identity' in self.unrestricted || 'access' in self.unrestricted)
+              message: >-
+                removing it would admit every login; set its enforcement to Audit first, or add access.identity to
+                spec.unrestricted
+            - fieldPath: .access.identity.issuers
+              reason: FieldValueForbidden
+              rule: >-
+                has(self.helmRevision) && self.helmRevision < oldSelf.?helmRevision.orValue(0) ||
+                !oldSelf.?access.?identity.hasValue() || self.?access.?identity.?enforcement.orValue('') != 'Enforce' ||
+                self.access.identity.issuers.all(now, has(now.require) ||
+                !oldSelf.access.identity.issuers.exists(old, old.name == now.name && has(old.require))) ||
+                has(self.unrestricted) && 'access.identity.issuers.require' in self.unrestricted
+              message: >-
+                removing an issuer's last requirement would admit logins without MFA; remove the issuer to allow none, or add
+                access.identity.issuers.require to spec.unrestricted
             - fieldPath: .images.registries
               reason: FieldValueForbidden
               rule: >-
@@ -299,6 +319,8 @@ spec:
                 name == 'access.exec' && size(self.?access.?exec.orValue([])) > 0 ||
                 name == 'access.nodeIdentity' && size(self.?access.?nodeIdentity.orValue([])) > 0 ||
                 name == 'access.nodeProxy' && size(self.?access.?nodeProxy.orValue([])) > 0 ||
+                name == 'access.identity' && self.?access.?identity.hasValue() ||
+                name == 'access.identity.issuers.require' && self.?access.?identity.hasValue() && self.access.identity.issuers.all(one, has(one.require)) ||
                 name == 'images.registries' && size(self.?images.?registries.orValue([])) > 0 ||
                 name == 'storage.classes' && size(self.?storage.?classes.orValue([])) > 0 ||
                 name == 'storage.provisioners' && size(self.?storage.?provisioners.orValue([])) > 0 ||
@@ -551,6 +573,8 @@ spec:
                   - storage
                   - access.admins
                   - access.exec
+                  - access.identity
+                  - access.identity.issuers.require
                   - access.nodeIdentity
                   - access.nodeProxy
                   - hosting.locations
@@ -982,6 +1006,100 @@ spec:
                         x-kubernetes-validations:
                         - rule: duration(self) >= duration('15m') && duration(self) <= duration('168h')
                           message: must be a duration from 15m to 168h, like 8h
+                  identity:
+                    description: >-
+                      Requires a login from a listed issuer for writes and exec in the region's namespaces, and limits the
+                      service account tokens that can be requested there. Admission cannot see reads.
+                    type: object
+                    required: [issuers]
+                    x-kubernetes-validations:
+                    - fieldPath: .supportIssuer
+                      rule: '!has(self.supportIssuer) || size(self.issuers) > 1 && self.issuers.exists(one, one.name == self.supportIssuer)'
+                      message: must name one of at least two issuers
+                    properties:
+                      enforcement:
+                        description: The mode of the identity rules. It does not follow spec.enforcement.
+                        type: string
+                        enum: [Audit, Warn, Enforce]
+                        default: Audit
+                      issuers:
+                        description: The identity providers that people log in with.
+                        type: array
+                        minItems: 1
+                        maxItems: 16
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys: [name]
+                        x-kubernetes-validations:
+                        - rule: self.all(a, self.all(b, a.name == b.name || !a.usernamePrefix.startsWith(b.usernamePrefix)))
+                          message: one usernamePrefix starts with another; give each issuer its own, and end it with a colon
+                        items:
+                          type: object
+                          required: [name, usernamePrefix]
+                          properties:
+                            name:
+                              description: The issuer's name in messages and reports.
+                              type: string
+                              maxLength: 63
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                            usernamePrefix:
+                              description: What the API server puts before the names of this issuer's users.
+                              $from: login_word
+                              x-kubernetes-validations:
+                              - rule: "!self.startsWith('system:') && !'system:'.startsWith(self)"
+                                message: "overlaps Kubernetes' own prefix system:; choose another, like acme:"
+                            require:
+                              description: >-
+                                A login needs one of the listed values for each key of its userInfo.extra, such as
+                                rempart.dev/amr. If unset, it needs a token with a jti claim.
+                              type: object
+                              # With these limits, RP-714 fits the API server's 100,000 characters for an expression.
+                              minProperties: 1
+                              maxProperties: 3
+                              x-kubernetes-validations:
+                              - rule: self.all(key, size(key) <= 63 && key.matches('^[a-z0-9.-]+/[a-z0-9._-]+$'))
+                                message: write each key like rempart.dev/amr, in at most 63 characters
+                              additionalProperties:
+                                type: array
+                                minItems: 1
+                                maxItems: 8
+                                x-kubernetes-list-type: set
+                                items: {$from: login_word, maxLength: 100}
+                            url:
+                              description: The tokens' iss claim. A login whose extra rempart.dev/iss differs is denied.
+                              $from: login_word
+                              pattern: ^https://[!-~]+$
+                            clientID:
+                              description: The tokens' audience, for kubectl rempart identity config; kubernetes if unset.
+                              $from: login_word
+                            usernameClaim:
+                              description: The claim with the user's name, for that command; sub if unset.
+                              $from: login_word
+                            groupsClaim:
+                              description: The claim with the user's groups, for that command; groups if unset.
+                              $from: login_word
+                      except:
+                        description: >-
+                          Break-glass accounts and controllers that need no login, as group:<name> or user:<name>. The group
+                          system:masters is not excepted unless it is listed.
+                        type: array
+                        maxItems: 50
+                        x-kubernetes-list-type: set
+                        items:
+                          $from: identity
+                          x-kubernetes-validations:
+                          - rule: "!self.endsWith(':') && size(bytes(self)) <= 253"
+                            message: must be a whole name of at most 253 bytes, not a prefix
+                      maxTokenDuration:
+                        description: The longest life of a requested service account token, from 10m to 24h.
+                        $from: duration
+                        default: 1h
+                        x-kubernetes-validations:
+                        - rule: duration(self) >= duration('10m') && duration(self) <= duration('24h')
+                          message: must be a duration from 10m to 24h, like 1h
+                      supportIssuer:
+                        description: The issuer that support staff must come from. Approvers must then come from another.
+                        type: string
+                        maxLength: 63
           status:
             description: >-
               Written only by the operator, which preserves conditions of other types. In Enforce mode, their writers must be

@@ -40,6 +40,7 @@ componentsPatches:
   # @AUDIT@
   # @STATIC-POLICIES@
   # @ENCRYPTION@
+  # @AUTHENTICATION@
 # As kubeadm runs it: under its own name, and each controller with the service account of kube-system that is its own. As the
 # cluster's admin it would be refused what a region leaves to these accounts, and no claim would ever be bound.
 - name: kube-controller-manager

@@ -7,6 +7,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "operator/api/identity.h"
 #include "operator/api/secret_provider.h"
 #include "src/base/hex.h"
 #include "src/base/json.h"
@@ -323,13 +324,20 @@ std::string_view LevelOf(RegionRules::PodSecurity level) {
   return "";
 }
 
+std::string_view NameOf(RegionRules::Enforcement mode) {
+  constexpr std::array<std::string_view, 3> kNames = {"Audit", "Warn", "Enforce"};
+  return kNames.at(static_cast<std::size_t>(mode));
+}
+
+RegionRules::Enforcement ReadEnforcement(const Field& at, SpecReader& reader) {
+  using enum RegionRules::Enforcement;
+  return reader.OneOf<RegionRules::Enforcement>(at, {{"Audit", kAudit}, {"Warn", kWarn}, {"Enforce", kEnforce}},
+                                                kAudit);
+}
+
 RegionRules ReadRegionRules(const Field& spec, SpecReader& reader) {
   RegionRules rules;
-  using Enforcement = RegionRules::Enforcement;
-  rules.enforcement = reader.OneOf<Enforcement>(
-      spec["enforcement"],
-      {{"Audit", Enforcement::kAudit}, {"Warn", Enforcement::kWarn}, {"Enforce", Enforcement::kEnforce}},
-      rules.enforcement);
+  rules.enforcement = ReadEnforcement(spec["enforcement"], reader);
   rules.language =
       reader.OneOf<Language>(spec["language"], {{"en", Language::kEnglish}, {"fr", Language::kFrench}}, rules.language);
   using PodSecurity = RegionRules::PodSecurity;
@@ -352,6 +360,10 @@ RegionRules ReadRegionRules(const Field& spec, SpecReader& reader) {
     rules.access.node_proxy = Names(at["nodeProxy"], reader, kExecIdentityRule);
     if (const Field support = at["support"]; reader.Object(support, Need::kOptional))
       rules.access.support = ReadSupport(support, reader);
+    if (const Field identity = at["identity"]; reader.Object(identity, Need::kOptional)) {
+      rules.access.identity = ReadIdentity(identity, reader);
+      rules.access.identity->except = Names(identity["except"], reader, kIdentityRule);
+    }
   }
   return rules;
 }

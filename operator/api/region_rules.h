@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -79,6 +80,23 @@ struct RegionRules {
     std::vector<std::string> staff, approvers;      // as in Access; not empty
     Duration max_duration = std::chrono::hours(8);  // from an approval to its end
   };
+  // An identity provider that people log in with. The API server tells its users by their prefix.
+  struct Issuer {
+    std::string name, username_prefix;
+    // A login needs one of the values of each key of userInfo.extra. Empty: it needs a token with an ID.
+    std::map<std::string, std::vector<std::string>> require{};
+    std::string url{};  // "" if not given
+    // Only for the settings that the plugin prints.
+    std::string client_id = "kubernetes", username_claim = "sub", groups_claim = "groups";
+  };
+  // See docs/identity.md.
+  struct Identity {
+    std::vector<Issuer> issuers;  // not empty; no prefix starts with another
+    Enforcement enforcement = Enforcement::kAudit;
+    std::vector<std::string> except{};  // as in Access
+    Duration max_token_duration = std::chrono::hours(1);
+    std::string support_issuer{};  // the name of the support staff's issuer; "" if they may share the approvers'
+  };
   // "group:<name>" or "user:<name>". An empty list leaves the matter to RBAC.
   struct Access {
     std::vector<std::string> admins;         // who moves namespaces in and out, and writes Rempart's objects
@@ -86,6 +104,7 @@ struct RegionRules {
     std::vector<std::string> node_identity;  // who may change a node's location and provider id
     std::vector<std::string> node_proxy{};   // who may use nodes/proxy on the region's nodes, other than for metrics
     std::optional<Support> support{};        // not given: no support account can be created or used
+    std::optional<Identity> identity{};
   };
 
   Enforcement enforcement = Enforcement::kAudit;
@@ -102,6 +121,9 @@ struct RegionRules {
 
 // As Kubernetes' labels have it; "" for kUnmanaged.
 std::string_view LevelOf(RegionRules::PodSecurity level);
+
+std::string_view NameOf(RegionRules::Enforcement mode);
+RegionRules::Enforcement ReadEnforcement(const Field& at, SpecReader& reader);  // Audit if absent
 
 // `spec`: the region's. What the schema would have refused is told to the reader.
 RegionRules ReadRegionRules(const Field& spec, SpecReader& reader);

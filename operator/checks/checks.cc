@@ -58,6 +58,12 @@ std::span<const Check> AllChecks() {
        "Pod Security et RBAC séparent les locataires."},
       {"support-consent", kCompliance, SupportConsent, "Support access needs the tenant's consent.",
        "L'accès du support exige le consentement du locataire."},
+      {"local-identity", kCompliance, LocalIdentity, "Writes in governed namespaces need a login from a listed issuer.",
+       "Écrire dans un espace gouverné exige une connexion par un émetteur désigné."},
+      {"mfa", kCompliance, MultiFactorLogin, "Writes in governed namespaces need MFA.",
+       "Écrire dans un espace gouverné exige la MFA."},
+      {"separate-issuers", kCompliance, SeparateIssuers, "Support staff and approvers come from different issuers.",
+       "Le support et les approbateurs viennent d'émetteurs différents."},
   });
   return kChecks;
 }

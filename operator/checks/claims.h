@@ -42,4 +42,9 @@ Verdict AccessReviewed(const Context& in);
 Verdict TenantIsolation(const Context& in);
 Verdict SupportConsent(const Context& in);
 
+// identity_checks.cc
+Verdict LocalIdentity(const Context& in);
+Verdict MultiFactorLogin(const Context& in);
+Verdict SeparateIssuers(const Context& in);
+
 }  // namespace rempart::checks

@@ -30,6 +30,8 @@ api::SovereignRegion AnyRegion() {
   rules.keys->providers = {{"vault", {"<address>"}}};
   rules.access = {{"<admins>"}, {"<exec>"}, {"<nodeIdentity>"}, {"<nodeProxy>"}};
   rules.access.support = {{"<staff>"}, {"<approvers>"}};
+  rules.access.identity = {.issuers = {{"<issuer>", "<prefix>"}, {"<supportIssuer>", "<supportPrefix>"}},
+                           .support_issuer = "<supportIssuer>"};
   return region;
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -15,8 +16,6 @@
 
 namespace rempart::rules {
 namespace {
-
-// "false" on a namespace whose pods get the region's selector in a cheaper way. RP-103 holds there all the same.
 
 Json ResourceRules(const GateRequests& requests) {
   Json rules = Json::array();
@@ -110,6 +109,24 @@ Policy TokenExpiryPolicyOf(const Rule& rule, const api::SovereignRegion& region,
   Policy policy = PolicyOf(requests, {&rule}, region, context);
   for (Json* object : {&policy.policy, &policy.binding}) (*object)["metadata"].erase("ownerReferences");
   return policy;
+}
+
+// The identity rules have a mode of their own. The second policy keeps a weak login from deleting a namespace, or from
+// taking it out of the region first.
+std::vector<Policy> IdentityPoliciesOf(const std::vector<const Rule*>& rules, api::SovereignRegion region,
+                                       const PolicyContext& context) {
+  if (const auto& identity = region.rules.access.identity) region.rules.enforcement = identity->enforcement;
+  std::vector<Policy> policies = {PolicyOf(RequestsOf(Gate::kIdentity), rules, region, context)};
+  // A namespace selector matches every cluster-scoped object, and the region itself must stay editable.
+  policies.front().policy["spec"]["matchConstraints"]["resourceRules"][0]["scope"] = "Namespaced";
+  const GateRequests namespaces{.name = "identitynamespaces",
+                                .operations = {"CREATE", "UPDATE", "DELETE"},
+                                .scope = GateRequests::Scope::kNamespaceObjects,
+                                .free = Truth(false),
+                                .resources = {{"", "v1", {"namespaces", "namespaces/status", "namespaces/finalize"}}}};
+  if (const auto login = std::ranges::find(rules, std::string_view(kLoginRule), &Rule::id); login != rules.end())
+    policies.push_back(PolicyOf(namespaces, {*login}, region, context));
+  return policies;
 }
 
 // A policy that changes what is written of a resource, and its binding, which `binding_spec` narrows.
@@ -310,7 +327,11 @@ std::vector<Policy> PoliciesOf(const std::vector<Rule>& rules, const api::Sovere
     std::vector<const Rule*> here;
     for (const Rule& rule : rules)
       if (rule.gate == static_cast<Gate>(k) && !rule.audit_only) here.push_back(&rule);
-    if (!here.empty()) policies.push_back(PolicyOf(RequestsOf(static_cast<Gate>(k)), here, region, context));
+    if (here.empty()) continue;
+    if (static_cast<Gate>(k) == Gate::kIdentity)
+      std::ranges::move(IdentityPoliciesOf(here, region, context), std::back_inserter(policies));
+    else
+      policies.push_back(PolicyOf(RequestsOf(static_cast<Gate>(k)), here, region, context));
     if (const auto expiry = std::ranges::find(here, std::string_view(kTokenExpiryRule), &Rule::id);
         expiry != here.end())
       policies.push_back(TokenExpiryPolicyOf(**expiry, region, context));

@@ -12,6 +12,7 @@
 #include "operator/rules/judge.h"
 #include "operator/rules/network_probes.h"
 #include "operator/rules/probe_objects.h"
+#include "operator/rules/table.h"
 
 namespace rempart::rules {
 namespace {
@@ -366,6 +367,7 @@ class Maker {
         {"RP-704", &Maker::EphemeralContainer},
         {"RP-705", &Maker::PodSecurityLoosened},
         {"RP-707", &Maker::ReservedAccount},
+        {kLoginRule, &Maker::PodWithoutLogin},
     };
     return table;
   }
@@ -377,13 +379,25 @@ class Maker {
     return gate == Gate::kSupport || gate == Gate::kSupportPods || gate == Gate::kNodeProxy;
   }
 
+  Made PodWithoutLogin() const {
+    const auto& identity = region_.rules.access.identity;
+    if (!identity || identity->enforcement != api::RegionRules::Enforcement::kEnforce)
+      return std::unexpected("spec.access.identity denies nothing yet"s);
+    if (Made compliant = Good(Gate::kPods); !compliant) return compliant;
+    Json pod = Pod();
+    pod["metadata"]["name"] = kIdentityProbeName;
+    return Create(Gate::kIdentity, api::kPods, std::move(pod));
+  }
+
   Made MakeBad(const Rule& rule) const {
     const auto& of_networks = probe::AgainstNetworkRules();
     if (const auto of_network = of_networks.find(rule.id); of_network != of_networks.end())
       return Create(rule.gate, of_network->second(region_, Pod()));
     const auto found = Table().find(rule.id);
     if (found == Table().end())
-      return std::unexpected(IsUnprobed(rule.gate) ? kLacksPermission : "no probe has been written for this rule");
+      return std::unexpected(IsUnprobed(rule.gate) || rule.gate == Gate::kIdentity
+                                 ? kLacksPermission
+                                 : "no probe has been written for this rule");
     return (this->*found->second)();
   }
 
@@ -395,6 +409,8 @@ class Maker {
     switch (gate) {
       case Gate::kPods:
         return PodOf(image_);
+      case Gate::kIdentity:
+        return std::unexpected("it evaluates the compliant probes of the other policies"s);
       case Gate::kBindings:
       case Gate::kAttachments:
         return GoodBinding();

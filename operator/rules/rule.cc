@@ -110,6 +110,7 @@ const GateRequests& RequestsOf(Gate gate) {
        true},
       {"supportpods", {"CREATE"}, Scope::kNamespaces, never, {{"", "v1", {"pods"}}}, true},
       {"nodeproxy", {"CONNECT"}, Scope::kCluster, never, {{"", "v1", {"nodes/proxy"}}}},
+      {"identity", creates("DELETE", "CONNECT"), Scope::kNamespaces, never, {{"*", "*", {"*/*"}}}},
   }});
   return all[static_cast<std::size_t>(gate)];
 }

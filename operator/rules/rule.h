@@ -43,8 +43,9 @@ enum class Gate : std::uint8_t {
   kSupport,          // serviceaccounts, their tokens, and Secrets that could hold one
   kSupportPods,      // pods, for the account that they run as
   kNodeProxy,        // nodes/proxy
+  kIdentity,         // every write and connection in the region's namespaces
 };
-inline constexpr int kGates = 25;
+inline constexpr int kGates = 26;
 
 // What volumes and claims had for spec.storageClassName once; Kubernetes still takes its word over that field's
 // (component-helpers, storage/volume, GetPersistentVolumeClaimClass), also where it is "".
@@ -140,6 +141,9 @@ inline constexpr char kSelectorRule[] = "RP-103";
 // Whether pods have to. Where nodes outside carry the taint it does that job, and asks nothing of who writes pods; but
 // it is not on the nodes of other regions.
 bool NeedsSelector(const api::SovereignRegion& region, const RuleContext& context);
+
+// The rule that requires a login from one of the region's issuers.
+inline constexpr char kLoginRule[] = "RP-714";
 
 // The same of a region and its profile, see api::PlacesOf.
 RuleContext::Places RulePlacesOf(const api::SovereignRegion& region, const api::HostingProfile* profile);

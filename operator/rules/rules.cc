@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "operator/api/identity.h"
 #include "operator/api/places.h"
 #include "operator/rules/table.h"
 
@@ -63,6 +64,11 @@ Bool IsClusterAdmin() {
              [](const Item& group) { return group.AsText() == "system:masters"; });
 }
 
+Bool HasTokenId() {
+  return Any(Request()["userInfo"]["extra"][api::kCredentialExtra].AsList(),
+             [](const Item& id) { return StartsWith(id.AsText(), Literal(api::kTokenCredential)); });
+}
+
 RuleContext::Places RulePlacesOf(const api::SovereignRegion& region, const api::HostingProfile* profile) {
   std::set<std::string_view> regions, zones;
   for (const auto& [in_region, zone] : api::PlacesOf(region, profile)) {
@@ -90,6 +96,7 @@ std::vector<Rule> RulesOf(const api::SovereignRegion& region, const RuleContext&
   AddKeyRules(region, context, table);
   AddControlRules(region, context, table);
   AddSupportRules(region, table);
+  AddIdentityRules(region, context, table);
   std::ranges::sort(table, {}, &Rule::id);
   return table;
 }

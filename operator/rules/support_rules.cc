@@ -145,11 +145,8 @@ Bool IsSupportExec(const api::SovereignRegion& region) {
   const Item user = Request()["userInfo"];
   const Text own_accounts = Literal("system:serviceaccount:") + Request()["namespace"].AsText() +
                             Literal(fmt::format(":{}", api::kSupportAccountPrefix));
-  // The role `edit` may impersonate an account, but not its extras. Only a token from a TokenRequest has an id.
-  const Bool has_token = Any(user["extra"]["authentication.kubernetes.io/credential-id"].AsList(),
-                             [](const Item& id) { return StartsWith(id.AsText(), Literal("JTI=")); });
   return Request()["subResource"].AsText() == "exec" && StartsWith(user["username"].AsText(), own_accounts) &&
-         has_token;
+         HasTokenId();
 }
 
 void AddSupportRules(const api::SovereignRegion& region, Table& table) {

@@ -23,6 +23,7 @@ void AddProxyRules(const api::SovereignRegion& region, Table& table);           
 void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);          // RP-6xx
 void AddControlRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);      // RP-7xx
 void AddSupportRules(const api::SovereignRegion& region, Table& table);                                  // RP-707-712
+void AddIdentityRules(const api::SovereignRegion& region, const RuleContext& context, Table& table);     // RP-714-716
 
 // Adds RP-411 to RP-414, for AddStorageRules. `volume_in_region`: the PersistentVolume has one of the region's classes.
 void AddEncryptionRules(const api::RegionRules::Storage& storage, const Bool& volume_in_region, Table& table);
@@ -46,11 +47,17 @@ Bool IsOneOf(const std::vector<std::string>& identities);  // "user:<name>", "gr
 Bool IsClusterController();                                // of kube-system, as the controller manager's are
 Bool IsControllerManager();  // itself, where its controllers have no accounts of their own
 Bool IsClusterAdmin();       // group system:masters, which RBAC does not hold either
+// The role `edit` may impersonate an account, but not its extras. Only a token from a TokenRequest, or an OIDC token
+// with a jti claim, has an ID.
+Bool HasTokenId();
 // An exec with a token of one of the namespace's own support accounts. False in a region without support access.
 Bool IsSupportExec(const api::SovereignRegion& region);
 
 // The rule that ends support access. PoliciesOf also applies it to namespaces outside the region.
 inline constexpr char kTokenExpiryRule[] = "RP-710";
+
+// RP-714 denies the operator a pod of this name, so that the self-test can show that the policy denies.
+inline constexpr char kIdentityProbeName[] = "rempart-probe-identity";
 
 // RP-304 for pod templates, see ReleasePoliciesOf.
 Rule ReleaseTemplateRule();

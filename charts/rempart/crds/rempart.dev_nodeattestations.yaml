@@ -200,6 +200,16 @@ spec:
                 description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
+              pue:
+                description: The site's power usage effectiveness, as the authorities declare it.
+                type: number
+              renewablePercent:
+                description: The site's share of renewable energy, as the authorities declare it.
+                type: number
+              reportingYear:
+                description: The year that pue and renewablePercent are for.
+                format: int32
+                type: integer
               site:
                 description: Where in that country.
                 type: string

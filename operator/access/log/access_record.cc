@@ -1,4 +1,5 @@
 #include "operator/access/log/access_record.h"
+#include "operator/access/log/caller_login.h"
 
 #include <fmt/format.h>
 
@@ -94,6 +95,8 @@ void AccessRecord::Redact(Entry& entry) const {
   event.via_proxy.clear();
   event.source.clear();
   event.credential_id.clear();
+  event.login = {};
+  entry.unlisted_login = false;
   entry.verdict.person.clear();
 }
 
@@ -102,7 +105,9 @@ void AccessRecord::Record(AuditEvent event, WallTime until) {
   Entry entry{.action = ActionOf(event), .outcome = OutcomeOf(event), .verdict = coverage_.Evaluate(event, until)};
   entry.event = std::move(event);
   if (IsSummarized(entry.event, entry.verdict)) return Summarize(entry);
+  entry.unlisted_login = options_.identity && IsUnlistedLogin(entry.event, *options_.identity);
   Redact(entry);
+  if (entry.unlisted_login && entry.outcome != Outcome::kDenied) ++summary_.unlisted_logins;
   ++summary_.entries;
   if (entry.outcome == Outcome::kDenied) ++summary_.denied;
   if (entry.verdict.coverage == Coverage::kGrant) ++summary_.covered;

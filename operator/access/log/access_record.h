@@ -16,6 +16,7 @@
 #include "operator/access/log/coverage.h"
 #include "operator/access/log/recent_table.h"
 #include "operator/access/log/request_kind.h"
+#include "operator/api/region_rules.h"
 
 namespace rempart::access_log {
 
@@ -25,6 +26,7 @@ struct RecordOptions {
   bool all = false;  // list workloads and components instead of summarizing them
   // Even an idle cluster logs more often: the control plane renews its watches of Secrets every 5 to 10 minutes.
   Duration max_gap = std::chrono::minutes(15);
+  std::optional<api::RegionRules::Identity> identity{};  // of the region, to find logins outside its list
 };
 
 struct Entry {
@@ -32,12 +34,14 @@ struct Entry {
   Action action = Action::kOther;
   Outcome outcome = Outcome::kUnknown;
   Verdict verdict;
+  bool unlisted_login = false;
 };
 
 struct RecordSummary {
   std::uint64_t events = 0;  // of the whole input
   std::optional<WallTime> first, last;
   std::uint64_t entries = 0, denied = 0, covered = 0, uncovered = 0, unknown = 0;
+  std::uint64_t unlisted_logins = 0;                                   // of the entries that were not denied
   std::map<std::pair<std::string, Action>, std::uint64_t> summarized;  // requests by user and action
   std::vector<std::string> problems;                                   // why the record is incomplete
   std::uint64_t dropped_tokens = 0;

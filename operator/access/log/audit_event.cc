@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <ranges>
 
+#include "operator/api/identity.h"
 #include "src/base/json.h"
 #include "src/base/parse_number.h"
 #include "src/base/percent_decode.h"
@@ -90,8 +91,15 @@ std::vector<std::string> GroupsOf(const Element& user) {
   return groups;
 }
 
-std::string CredentialIdOf(const Element& user) {
-  return FieldText(user["extra"]["authentication.kubernetes.io/credential-id"].at(0));
+std::string CredentialIdOf(const Element& user) { return FieldText(user["extra"][api::kCredentialExtra].at(0)); }
+
+Login LoginOfUser(const Element& user) {
+  const Element extra = user["extra"];
+  std::string methods;
+  for (const std::string_view one : RawTexts(extra[api::kMethodsExtra]))
+    if (methods.size() < kMaxFieldBytes) methods.append(methods.empty() ? "" : ",").append(one);
+  return {FieldText(extra[api::kIssuerExtra].at(0)), CleanText(methods, kMaxFieldBytes),
+          FieldText(extra[api::kLevelExtra].at(0))};
 }
 
 void ReadIdentity(const Element& root, AuditEvent& event) {
@@ -102,6 +110,8 @@ void ReadIdentity(const Element& root, AuditEvent& event) {
   event.impersonated = FieldText(impersonated["username"]);
   event.impersonated_groups = GroupsOf(impersonated);
   event.impersonated_credential_id = CredentialIdOf(impersonated);
+  event.login = LoginOfUser(user);
+  event.impersonated_login = LoginOfUser(impersonated);
   event.source = SourceText(RawTexts(root["sourceIPs"]));
 }
 

@@ -17,6 +17,13 @@ namespace rempart::access_log {
 // Error::reason for a text that may be a wrapper around events.
 inline constexpr const char* kNotAnEvent = "NotAnEvent";
 
+// What the API server took from an OIDC token's claims, as `kubectl rempart identity config` sets it up.
+struct Login {
+  std::string issuer, methods, level;  // iss; amr, joined by commas; acr
+
+  bool operator==(const Login&) const = default;
+};
+
 // A member that the parser sets must also be in packed_event.cc.
 struct AuditEvent {
   std::string audit_id;
@@ -30,6 +37,7 @@ struct AuditEvent {
   std::string impersonated;
   std::vector<std::string> impersonated_groups;
   std::string impersonated_credential_id;
+  Login login, impersonated_login;
   std::string via_proxy;  // set by CoverageTracker::ResolveProxy; `user` is then whom the proxy authenticated
   std::string source;     // the peer, then the addresses that its headers claim
 

@@ -9,14 +9,6 @@
 namespace rempart::access_log {
 namespace {
 
-bool MatchesSubject(const std::vector<std::string>& subjects, const AuditEvent& event) {
-  return std::ranges::any_of(subjects, [&](std::string_view subject) {
-    const std::string_view name = subject.substr(subject.find(':') + 1);
-    return subject.starts_with("user:") ? name == event.user
-                                        : std::ranges::find(event.groups, name) != event.groups.end();
-  });
-}
-
 bool IsController(const ServiceAccount& account) {
   return account.ns == "kube-system" && access::IsControllerAccount(account.name);
 }
@@ -65,6 +57,14 @@ std::string_view NameOf(Coverage coverage) {
   return kNames.at(static_cast<std::size_t>(coverage));
 }
 
+bool MatchesSubject(const std::vector<std::string>& subjects, const AuditEvent& event) {
+  return std::ranges::any_of(subjects, [&](std::string_view subject) {
+    const std::string_view name = subject.substr(subject.find(':') + 1);
+    return subject.starts_with("user:") ? name == event.user
+                                        : std::ranges::find(event.groups, name) != event.groups.end();
+  });
+}
+
 std::optional<ServiceAccount> SupportAccountOf(const AuditEvent& event) {
   for (const std::string* user : {&event.impersonated, &event.user})
     if (auto account = ServiceAccountOf(*user); account && SupportAccountEnd(account->name)) return account;
@@ -88,6 +88,7 @@ void CoverageTracker::ResolveProxy(AuditEvent& event) const {
   event.via_proxy = std::exchange(event.user, std::exchange(event.impersonated, {}));
   event.groups = std::exchange(event.impersonated_groups, {});
   event.credential_id = std::exchange(event.impersonated_credential_id, {});
+  event.login = std::exchange(event.impersonated_login, {});
 }
 
 // Follows a chain of tokens to the person at its start.

@@ -39,6 +39,9 @@ struct Identities {
   std::vector<std::string> proxies;     // the same; they authenticate people, and impersonate them
 };
 
+// Whether one of the entries, user:NAME or group:NAME, names the caller.
+bool MatchesSubject(const std::vector<std::string>& subjects, const AuditEvent& event);
+
 class CoverageTracker {
  public:
   static constexpr std::size_t kMaxTokens = 20'000;

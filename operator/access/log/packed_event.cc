@@ -26,6 +26,8 @@ constexpr std::array kTextMembers = {&AuditEvent::audit_id,
                                      &AuditEvent::command,
                                      &AuditEvent::proxy_path,
                                      &AuditEvent::issued_credential_id};
+constexpr std::array kLoginMembers = {&AuditEvent::login, &AuditEvent::impersonated_login};
+constexpr std::array kLoginTexts = {&Login::issuer, &Login::methods, &Login::level};
 constexpr std::array kListMembers = {&AuditEvent::groups, &AuditEvent::impersonated_groups};
 constexpr std::array kFlagMembers = {&AuditEvent::is_final, &AuditEvent::dry_run, &AuditEvent::has_selector,
                                      &AuditEvent::server_failure};
@@ -67,6 +69,8 @@ std::string PackEvent(const AuditEvent& event) {
   PutNumber(packed, RankAtSameTime(event), 1);
   PutNumber(packed, event.received.time_since_epoch().count(), kTimeBytes);
   for (const auto member : kTextMembers) put_text(event.*member);
+  for (const auto login : kLoginMembers)
+    for (const auto member : kLoginTexts) put_text(event.*login.*member);
   for (const auto member : kListMembers) {
     PutNumber(packed, (event.*member).size(), kShortBytes);
     for (const std::string& text : event.*member) put_text(text);
@@ -85,6 +89,8 @@ AuditEvent UnpackEvent(std::string_view packed) {
   TakeBytes(packed, 1);  // the rank
   event.received = WallTime(Duration(TakeNumber(packed, kTimeBytes)));
   for (const auto member : kTextMembers) event.*member = take_text();
+  for (const auto login : kLoginMembers)
+    for (const auto member : kLoginTexts) event.*login.*member = take_text();
   for (const auto member : kListMembers) {
     (event.*member).resize(TakeNumber(packed, kShortBytes));
     for (std::string& text : event.*member) text = take_text();

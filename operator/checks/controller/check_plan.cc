@@ -17,11 +17,8 @@ namespace {
 constexpr std::size_t kMaxResultMessage = 400;
 
 Json RegionObject(const api::SovereignRegion& region, const Json& status) {
-  using enum api::RegionRules::Enforcement;
-  const auto mode = region.rules.enforcement;
-  const char* observing = mode == kWarn ? "Warn" : "Audit";
   return {{"metadata", {{"name", region.meta.key.name}, {"generation", region.meta.generation}}},
-          {"spec", {{"country", region.country}, {"enforcement", mode == kEnforce ? "Enforce" : observing}}},
+          {"spec", {{"country", region.country}, {"enforcement", api::NameOf(region.rules.enforcement)}}},
           {"status", status}};
 }
 

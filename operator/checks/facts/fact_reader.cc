@@ -7,6 +7,7 @@
 #include "operator/api/key_destruction.h"
 #include "operator/api/names.h"
 #include "operator/api/support_access.h"
+#include "src/base/json_members.h"
 #include "src/base/printable.h"
 
 namespace rempart::checks {
@@ -86,18 +87,53 @@ void FactReader::ReviewRbac() {
   facts_.rbac = access::ReviewAccess(*std::move(objects));
 }
 
-void FactReader::ReadWorkloads() {
+void FactReader::ReadPods(const std::string& ns) {
   const auto count = [&](kube::View pod) {
-    const std::string ns(pod["metadata"]["namespace"].Str());
-    ++facts_.pods[ns][std::string(pod["spec"]["nodeName"].Str())];
+    const std::string of(pod["metadata"]["namespace"].Str());
+    ++facts_.pods[of][std::string(pod["spec"]["nodeName"].Str())];
     for (const char* list : {"initContainers", "containers", "ephemeralContainers"})
       pod["spec"][list].ForEachElement(
-          [&](kube::View one) { facts_.images[ns].insert(Printable(one["image"].Str(), kMaxImageBytes)); });
+          [&](kube::View one) { facts_.images[of].insert(Printable(one["image"].Str(), kMaxImageBytes)); });
   };
+  List(api::kPods, count, {.query = RunningPodsQuery(), .ns = ns});
+}
+
+void FactReader::ReadSites() {
+  const auto has_authorities = [](const Json& region) {
+    return !ValueAt(region, {"spec", "hosting", "attestation", "authorities"}).empty();
+  };
+  if (std::ranges::none_of(facts_.regions, has_authorities)) return;
+  List(api::kAttestations, [&](kube::View attestation) {
+    if (auto site = ReadSiteFacts(attestation)) facts_.sites.push_back(*std::move(site));
+  });
+}
+
+void FactReader::ReadNamespace(const api::Namespace& tenant) {
+  const std::string& ns = tenant.meta.key.name;
+  facts_.namespaces = {tenant};
+  List(api::kRegions, [&](kube::View object) {
+    if (auto region = kube::ParseAnswerJson(object.Minified())) facts_.regions.push_back(*std::move(region));
+  });
+  ReadAll(api::kNodes, ReadNodeFacts, facts_.nodes);
+  facts_.lists_all_pods = true;
+  ReadPods(ns);
+  ReadAll(api::kWorkloads, ReadWorkloadFacts, facts_.workloads, {.ns = ns});
+  ReadAll(api::kTenantKeys, ReadKeyFacts, facts_.keys, {.ns = ns});
+  ReadAll(api::kSupportAccesses, ReadSupportAccessFacts, facts_.support, {.ns = ns});
+  // KeyDestructions are cluster-scoped. Those that are older than the namespace are an earlier tenant's.
+  List(api::kKeyDestructions, [&](kube::View object) {
+    const auto meta = kube::DecodeMeta(object);
+    if (object["spec"]["namespace"].Str() == ns && meta && meta->created >= tenant.meta.created)
+      facts_.destructions.push_back(ReadDestructionFacts(object));
+  });
+  ReadSites();
+}
+
+void FactReader::ReadWorkloads() {
   facts_.lists_all_pods = true;
   // Without all nodes, pods would seem to be outside.
-  if (facts_.WasRead(api::kNamespaces) && facts_.WasRead(api::kNodes))
-    List(api::kPods, count, {.query = RunningPodsQuery()});
+  if (facts_.WasRead(api::kNamespaces) && facts_.WasRead(api::kNodes)) ReadPods("");
+  ReadSites();
   ReadAll(api::kWorkloads, ReadWorkloadFacts, facts_.workloads);
   ReadAll(api::kReleases, ReadReleaseFacts, facts_.releases);
   List(api::kPerimeterParameters, [&](kube::View object) {

@@ -25,6 +25,8 @@ class FactReader {
   void ReadFeatures(const std::string& operator_namespace);
   // All pods, workloads and releases. This is slow in a large cluster, so only the report does it. Call it last.
   void ReadWorkloads();
+  // Instead of the others, for a tenant's report: nodes, and what belongs to this namespace.
+  void ReadNamespace(const api::Namespace& tenant);
 
  private:
   void List(const kube::Resource& resource, const std::function<void(kube::View)>& each, kube::ListCall call = {});
@@ -35,6 +37,8 @@ class FactReader {
   }
   void ReadComponents(const std::string& operator_namespace);
   void ReviewRbac();
+  void ReadPods(const std::string& ns);  // "" for all
+  void ReadSites();
 
   kube::Api& api_;
   Facts& facts_;

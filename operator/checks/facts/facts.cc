@@ -155,6 +155,27 @@ KeyFacts ReadKeyFacts(kube::View key) {
               "KeyMissing")};  // also FormerKeyMissing and OlderKeyMissing
 }
 
+std::optional<SiteFacts> ReadSiteFacts(kube::View attestation) {
+  constexpr std::size_t kNumberBytes = 24, kMaxAuthorities = 16;
+  const kube::View status = attestation["status"];
+  const auto until = TimeIn(status["validUntil"]);
+  if (!until || !status["reportingYear"].exists() || FindCondition(status, "Valid")["status"].Str() != "True" ||
+      status["observedGeneration"].Int(-1) != attestation["metadata"]["generation"].Int())
+    return std::nullopt;
+  const auto number = [&](const char* name) { return Printable(status[name].Minified(), kNumberBytes); };
+  SiteFacts read{.node = ShownText(attestation["spec"]["nodeName"]),
+                 .site = ShownText(status["site"], kTextBytes),
+                 .host = ShownText(status["host"], kTextBytes),
+                 .pue = number("pue"),
+                 .renewable_percent = number("renewablePercent"),
+                 .year = number("reportingYear"),
+                 .valid_until = *until};
+  status["authorities"].ForEachElement([&](kube::View name) {
+    if (read.authorities.size() < kMaxAuthorities) read.authorities.push_back(ShownText(name));
+  });
+  return read;
+}
+
 DestructionFacts ReadDestructionFacts(kube::View destruction) {
   const kube::View spec = destruction["spec"], status = destruction["status"];
   return {.key = ShownText(spec["namespace"]) + "/" + ShownText(spec["name"]),

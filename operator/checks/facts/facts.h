@@ -92,6 +92,14 @@ struct SupportAccessFacts {
   std::optional<WallTime> until;
 };
 
+// The sustainability figures of a NodeAttestation that the operator found valid.
+struct SiteFacts {
+  std::string node, site, host;
+  std::string pue, renewable_percent, year;  // as numbers are written in JSON; "" if not declared
+  std::vector<std::string> authorities;
+  WallTime valid_until{};
+};
+
 NodeFacts ReadNodeFacts(kube::View node);
 ComponentFacts ReadComponentFacts(kube::View workload);
 bool IsServiceOf(kube::View service, const ComponentFacts& component);
@@ -102,6 +110,7 @@ ReleaseFacts ReadReleaseFacts(kube::View release);
 std::optional<EvaluationFacts> ReadEvaluationFacts(kube::View release);  // nothing for a release in another state
 AirlockFacts ReadAirlockFacts(kube::View airlock);
 SupportAccessFacts ReadSupportAccessFacts(kube::View access);
+std::optional<SiteFacts> ReadSiteFacts(kube::View attestation);
 
 struct Facts {
   std::optional<WallTime> read_at;     // when the first list began
@@ -127,6 +136,7 @@ struct Facts {
   std::vector<EvaluationFacts> evaluations;  // read only if an airlock has a quarantine
   std::vector<AirlockFacts> airlocks;
   std::vector<SupportAccessFacts> support;
+  std::vector<SiteFacts> sites;
   std::optional<access::Review> rbac;  // of all namespaces; absent if none of its lists could be read
   SecretsEncryption secrets;
   // Errors of the lists that failed, by plural resource name. A check that needs such a list is unknown.

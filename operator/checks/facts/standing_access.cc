@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "operator/api/support_access.h"
+#include "operator/checks/facts/subject_login.h"
 #include "src/base/printable.h"
 
 namespace rempart::checks {
@@ -16,13 +17,6 @@ bool IsKeyServiceProxy(const access::Grant& grant, const RegionView& region) {
   const auto& allowed = region.facts->rbac->roles[grant.role].access;
   return grant.binding.ns == region.operator_namespace && allowed.size() == 1 &&
          allowed.front().kind == access::AccessKind::kProxy && !allowed.front().names.empty();
-}
-
-bool IncludesStaff(const access::RbacSubject& subject, const std::vector<std::string>& staff) {
-  const std::string entry = subject.kind == "ServiceAccount"
-                                ? fmt::format("user:system:serviceaccount:{}:{}", subject.ns, subject.name)
-                                : (subject.kind == "Group" ? "group:" : "user:") + subject.name;
-  return std::ranges::count(staff, entry) > 0;
 }
 
 bool IsEverybody(const access::RbacSubject& subject) {
@@ -69,6 +63,12 @@ std::string SubjectText(const access::RbacSubject& subject) {
          Printable(subject.ns.empty() ? subject.name : subject.ns + "/" + subject.name, kMaxRbacName);
 }
 
+std::string AllowListEntry(const access::RbacSubject& subject) {
+  if (subject.kind == "ServiceAccount")
+    return fmt::format("user:system:serviceaccount:{}:{}", subject.ns, subject.name);
+  return (subject.kind == "Group" ? "group:" : "user:") + subject.name;
+}
+
 std::string BindingText(const access::RbacBinding& binding) {
   return binding.ns.empty() ? "ClusterRoleBinding " + Printable(binding.name, kMaxRbacName)
                             : "RoleBinding " + Printable(binding.ns + "/" + binding.name, kMaxRbacName);
@@ -100,7 +100,7 @@ std::vector<std::string> StaffStandingAccess(const RegionView& region) {
   const auto& support = region.spec.rules.access.support;
   if (!support) return {};
   return FindAccess(region, [&](const auto&, const auto& subject) {
-    return IsEverybody(subject) || IncludesStaff(subject, support->staff);
+    return IsEverybody(subject) || std::ranges::count(support->staff, AllowListEntry(subject)) > 0;
   });
 }
 
@@ -111,6 +111,42 @@ std::vector<std::string> OpenAccess(const RegionView& region) {
     return IsEverybody(subject) || (account.name == "default" && !region.exempt.contains(account.ns) &&
                                     !region.governed.contains(grant.binding.ns));
   });
+}
+
+std::vector<std::string> AccessWithoutIssuer(const RegionView& region, const api::RegionRules::Identity& identity,
+                                             std::string_view kind) {
+  return FindAccess(region, [&](const auto& grant, const auto& subject) {
+    return subject.kind == kind && !access::IsBuiltInController(grant.binding, subject) &&
+           LoginOf(subject, identity).kind == SubjectLogin::Kind::kUnlisted;
+  });
+}
+
+std::vector<std::string> ImpersonationOfExcepted(const RegionView& region, const api::RegionRules::Identity& identity) {
+  std::vector<kube::ObjectKey> accounts;  // without a name for all those of a namespace
+  for (const std::string& entry : identity.except) {
+    const bool is_group = entry.starts_with("group:");
+    const kube::ObjectKey account = AccountOf({is_group ? "Group" : "User", "", entry.substr(entry.find(':') + 1)});
+    if (!account.ns.empty()) accounts.push_back({account.ns, is_group ? "" : account.name});
+  }
+  std::vector<std::string> found;
+  if (!region.facts->rbac) return found;
+  for (const access::Grant& grant : region.facts->rbac->grants) {
+    if (grant.state != access::RoleState::kFound) continue;
+    const auto& all = region.facts->rbac->roles[grant.role].access;
+    const auto allowed = std::ranges::find(all, access::AccessKind::kImpersonate, &access::AllowedAccess::kind);
+    // Cluster admins, who can change the policies themselves, are outside the claim.
+    const bool in_all_namespaces = grant.binding.ns.empty() && std::ranges::count(all, access::AccessKind::kPolicies,
+                                                                                  &access::AllowedAccess::kind) == 0;
+    const auto is_reached = [&](const kube::ObjectKey& one) {
+      return (in_all_namespaces || one.ns == grant.binding.ns) &&
+             (one.name.empty() || allowed->names.empty() || allowed->names.contains(one.name));
+    };
+    if (allowed == all.end() || std::ranges::none_of(accounts, is_reached)) continue;
+    for (const access::RbacSubject& subject : grant.binding.subjects)
+      if (LoginOf(subject, identity).kind >= SubjectLogin::Kind::kIssuer)
+        found.push_back(fmt::format("{} ({})", SubjectText(subject), BindingText(grant.binding)));
+  }
+  return found;
 }
 
 std::vector<std::string> TenantControllerAccess(const RegionView& region, bool declared) {

@@ -15,6 +15,7 @@
 #include "operator/access/log/audit_reader.h"
 #include "operator/cli/access/record_output.h"
 #include "operator/cli/common/flag_values.h"
+#include "operator/cli/rules/region_file.h"
 #include "src/base/printable.h"
 
 namespace rempart::cli {
@@ -54,11 +55,19 @@ Result<access_log::RecordOptions> RecordOptionsOf(const AccessLogArguments& argu
     return Fail(Error::Invalid("-n: give the name of one namespace"));
   if (!arguments.tenant.empty() && arguments.ns.empty())
     return Fail(Error::Invalid("--tenant names the people of one namespace: add -n NAMESPACE"));
+  std::optional<api::RegionRules::Identity> identity;
+  if (!arguments.region_file.empty()) {
+    const auto read = LoadRegionFile(arguments.region_file);
+    if (!read) return Fail(read.error());
+    identity = read->region.rules.access.identity;
+    if (!identity) return Fail(Error::Invalid("--region: the region has no spec.access.identity: leave the flag out"));
+  }
   return access_log::RecordOptions{{arguments.ns, arguments.tenant, arguments.components, arguments.proxies},
                                    *since,
                                    *until,
                                    arguments.all,
-                                   *max_gap};
+                                   *max_gap,
+                                   std::move(identity)};
 }
 
 // The first read opens the file: an export may have more files than a process can keep open.
@@ -108,7 +117,8 @@ CLI::App* AddAccessLogCommand(CLI::App& access, AccessLogArguments& arguments) {
   log->footer(
       "  kubectl rempart access log audit.log audit-*.log.gz -n acme --tenant group:acme-admins\n"
       "\n"
-      "Works offline. Exit status 1: some access is uncovered or unknown. 2: the record is incomplete.");
+      "Works offline. Exit status 1: some access is uncovered, unknown or by an unlisted login. 2: the record is "
+      "incomplete.");
   log->add_option("FILE", arguments.files,
                   "Audit logs or exports of a log store, in JSON, plain or gzip; - for standard input")
       ->required();
@@ -123,6 +133,8 @@ CLI::App* AddAccessLogCommand(CLI::App& access, AccessLogArguments& arguments) {
   log->add_option("--proxy", arguments.proxies,
                   "A proxy that authenticates people and impersonates them, as user:NAME or group:NAME; repeatable")
       ->allow_extra_args(false);
+  log->add_option("--region", arguments.region_file,
+                  "A file with the SovereignRegion, to mark logins that its spec.access.identity does not list");
   log->add_option("--max-gap", arguments.max_gap, "A longer time without events makes the record incomplete")
       ->capture_default_str();
   log->add_option("--since", arguments.since, "Start of the period: a time (RFC 3339), or a duration before now");
@@ -151,7 +163,7 @@ CommandResult RunAccessLog(const AccessLogArguments& arguments, const AccessLogD
   const access_log::RecordSummary summary = record.Finish();
   if (!written) return Unusable("cannot write to standard output");
   for (const std::string& problem : summary.problems) problems.Add(problem);
-  const int findings = summary.uncovered + summary.unknown > 0 ? 1 : 0;
+  const int findings = summary.uncovered + summary.unknown + summary.unlisted_logins > 0 ? 1 : 0;
   return {output.Finish(summary, problems), ProblemLines(problems), problems.count > 0 ? 2 : findings};
 }
 

@@ -23,6 +23,7 @@ struct AccessLogArguments {
   std::string max_gap = "15m";
   std::string format = "table";
   bool all = false;
+  std::string region_file{};
 };
 
 struct AccessLogDeps {
@@ -33,7 +34,8 @@ struct AccessLogDeps {
 
 CLI::App* AddAccessLogCommand(CLI::App& access, AccessLogArguments& arguments);
 
-// Exit status 1: some access is uncovered or unknown. 2: the record is incomplete, or an argument is invalid.
+// Exit status 1: some access is uncovered, unknown or by an unlisted login. 2: the record is incomplete, or an argument
+// is invalid.
 CommandResult RunAccessLog(const AccessLogArguments& arguments, const AccessLogDeps& deps);
 
 }  // namespace rempart::cli

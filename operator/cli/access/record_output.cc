@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "operator/access/log/caller_login.h"
 #include "operator/cli/common/ascii_json.h"
 #include "src/base/json.h"
 #include "src/base/printable.h"
@@ -34,6 +35,12 @@ Json EntryJson(const access_log::Entry& entry) {
   set("impersonatedUser", is_proxied ? event.user : event.impersonated);
   set("proxy", event.via_proxy);
   set("person", entry.verdict.person);
+  set("credential", CredentialKind(event));
+  set("issuer", event.login.issuer);
+  set("amr", event.login.methods);
+  set("acr", event.login.level);
+  if (event.login != access_log::Login()) json["mfa"] = ShowsMfa(event.login);
+  if (entry.unlisted_login) json["unlistedLogin"] = true;
   set("source", event.source);
   set("action", NameOf(entry.action));
   set("verb", event.verb);
@@ -51,11 +58,23 @@ Json EntryJson(const access_log::Entry& entry) {
   return json;
 }
 
+// Returns " (https://id.example, MFA, pwd,otp)", or "" if the event says nothing about the login.
+std::string DescribeLogin(const access_log::Entry& entry) {
+  const access_log::Login& login = entry.event.login;
+  std::vector<std::string_view> parts;
+  if (entry.unlisted_login) parts = {"UNLISTED LOGIN", login.issuer.empty() ? CredentialKind(entry.event) : ""};
+  if (login != access_log::Login())
+    parts.insert(parts.end(), {login.issuer, ShowsMfa(login) ? "MFA" : "no MFA", login.methods, login.level});
+  std::erase(parts, "");
+  return parts.empty() ? "" : fmt::format(" ({})", fmt::join(parts, ", "));
+}
+
 std::string DescribeCaller(const access_log::Entry& entry) {
   const access_log::AuditEvent& event = entry.event;
   std::string text = event.user.empty() ? "(unauthenticated)" : event.user;
   if (const auto account = access_log::ServiceAccountOf(event.user); account && !entry.verdict.person.empty())
     text = fmt::format("{} with a token of {}/{}", entry.verdict.person, account->ns, account->name);
+  text += DescribeLogin(entry);
   if (!event.impersonated.empty()) text += " as " + event.impersonated;
   if (!event.via_proxy.empty()) text += " through " + event.via_proxy;
   return event.source.empty() ? text : text + " from " + event.source;
@@ -109,6 +128,7 @@ Json SummaryJson(const access_log::RecordOptions& options, const access_log::Rec
   json["covered"] = summary.covered;
   json["uncovered"] = summary.uncovered;
   json["unknown"] = summary.unknown;
+  if (options.identity) json["unlistedLogins"] = summary.unlisted_logins;
   json["droppedTokens"] = summary.dropped_tokens;
   json["complete"] = problems.count == 0;
   json["problemCount"] = problems.count;
@@ -145,6 +165,10 @@ std::string SummaryText(const access_log::RecordOptions& options, const access_l
   text += fmt::format("{}: {} listed, {} denied, {} covered by a grant, {} uncovered, {} unknown.\n",
                       options.identities.ns.empty() ? "All namespaces" : "Namespace " + options.identities.ns,
                       summary.entries, summary.denied, summary.covered, summary.uncovered, summary.unknown);
+  if (options.identity)
+    text += fmt::format(
+        "Not denied, although by an unlisted login: {}. Admission cannot see reads, so it cannot deny them.\n",
+        summary.unlisted_logins);
   if (summary.uncovered > 0 && options.identities.tenant.empty())
     text += "The tenant's own people count as uncovered until you name them with -n and --tenant.\n";
   if (!summary.shows_open_streams)

@@ -3,14 +3,48 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "operator/access/review/review.h"
+#include "operator/api/conditions.h"
+#include "operator/checks/facts/region_view.h"
 #include "operator/cli/access/review_output.h"
 #include "operator/cli/access/review_subjects.h"
 #include "src/base/printable.h"
+#include "src/kube/list.h"
 
 namespace rempart::cli {
+namespace {
+
+// Returns the regions that have spec.access.identity and govern `ns`, or any namespace if that is "".
+Result<std::vector<RegionIdentity>> ReadRegionIdentities(kube::Api& api, const std::string& ns) {
+  std::vector<api::SovereignRegion> regions;
+  const auto add_region = [&](kube::View object) {
+    if (auto region = api::DecodeSovereignRegion(object); region && region->rules.access.identity)
+      regions.push_back(*std::move(region));
+  };
+  const Status listed = kube::ForEachListed(api, api::kRegions, {}, add_region, {});
+  if (!listed && listed.error().kind != ErrorKind::kNotFound) return Fail(listed.error());
+  std::vector<RegionIdentity> identities;
+  if (regions.empty()) return identities;
+  checks::Facts facts;
+  const auto add_namespace = [&](kube::View object) {
+    if (auto one = api::DecodeNamespace(object); one && (ns.empty() || one->meta.key.name == ns))
+      facts.namespaces.push_back(*std::move(one));
+  };
+  if (const Status read = kube::ForEachListed(api, api::kNamespaces, {}, add_namespace, {}); !read)
+    return Fail(read.error());
+  for (const api::SovereignRegion& region : regions) {
+    const checks::RegionView view =
+        checks::ViewRegion(region, {{"status", api::StatusBefore(region.status_json)}}, facts);
+    if (const auto& identity = region.rules.access.identity; identity && !view.governed.empty())
+      identities.push_back({region.meta.key.name, *identity, view.governed});
+  }
+  return identities;
+}
+
+}  // namespace
 
 CLI::App* AddAccessReviewCommand(CLI::App& access, AccessReviewArguments& arguments) {
   auto* review = access.add_subcommand("review", "List who can reach a namespace's data, and through which binding");
@@ -52,7 +86,8 @@ CommandResult RunAccessReview(const AccessReviewArguments& arguments, kube::Api&
   if (!objects) return Unusable(Printable(objects.error().message, kMaxError));
   access::Review review = access::ReviewAccess(*std::move(objects));
   if (!subjects->empty()) review = KeepSubjects(std::move(review), *subjects);
-  const ReviewScope scope{ns, *subjects, now};
+  const auto identities = ReadRegionIdentities(api, ns);
+  const ReviewScope scope{ns, *subjects, now, identities.value_or(std::vector<RegionIdentity>()), !identities};
   CommandResult result;
   result.output = arguments.format == "json" ? ReviewJson(review, scope)
                                              : ReviewTable(review, scope, arguments.all || !subjects->empty());

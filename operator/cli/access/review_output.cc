@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/checks/facts/subject_login.h"
 #include "operator/cli/access/review_subjects.h"
 #include "operator/cli/common/ascii_json.h"
 #include "operator/cli/common/layout.h"
@@ -35,6 +36,33 @@ constexpr std::array<std::string_view, 4> kReviewLimits{
 constexpr std::string_view kExpiredGrantNote =
     "EXPIRED: the support access has ended, but its binding is left. Only a region's admission policies deny new "
     "tokens. Delete the SupportAccess to remove the binding.";
+
+constexpr std::string_view kIssuerNote =
+    "ISSUER goes by the name's prefix. Admission checks the login for writes and exec, but cannot see reads: a subject "
+    "with NO ISSUER, or without MFA, can still read Secrets and logs if the API server accepts its login.";
+
+// Returns what each region that the binding reaches says about the subject.
+std::vector<std::pair<const RegionIdentity*, checks::SubjectLogin>> LoginsOf(const access::RbacBinding& binding,
+                                                                             const access::RbacSubject& subject,
+                                                                             const ReviewScope& scope) {
+  std::vector<std::pair<const RegionIdentity*, checks::SubjectLogin>> logins;
+  for (const RegionIdentity& one : scope.identities) {
+    const checks::SubjectLogin login = checks::LoginOf(subject, one.identity);
+    if (login.kind != checks::SubjectLogin::Kind::kProgram &&
+        (binding.ns.empty() || one.namespaces.contains(binding.ns)))
+      logins.emplace_back(&one, login);
+  }
+  return logins;
+}
+
+std::string IssuerCell(const access::RbacBinding& binding, const access::RbacSubject& subject,
+                       const ReviewScope& scope) {
+  std::string text;
+  for (const auto& [region, login] : LoginsOf(binding, subject, scope))
+    text += fmt::format("{}{}{}", text.empty() ? "" : "; ", scope.identities.size() > 1 ? region->region + ": " : "",
+                        checks::LoginText(login, api::Language::kEnglish));
+  return text.empty() ? "-" : text;
+}
 
 // Any name can be a subject's. One that was changed for printing is marked, so it cannot pass for another.
 std::string NameCell(std::string_view name) {
@@ -118,7 +146,7 @@ Json RbacSubjectJson(const access::RbacSubject& subject) {
   return json;
 }
 
-Json GrantJson(const access::Grant& grant, const access::Review& review, WallTime now) {
+Json GrantJson(const access::Grant& grant, const access::Review& review, const ReviewScope& scope) {
   const access::RbacBinding& binding = grant.binding;
   Json json;
   json["kind"] = BindingKind(binding);
@@ -131,8 +159,13 @@ Json GrantJson(const access::Grant& grant, const access::Review& review, WallTim
     if (access::IsBuiltInController(binding, subject)) one["controller"] = true;
     if (const auto end = SupportGrantEnd(review, grant, subject)) {
       one["supportUntil"] = FormatTime(*end);
-      one["expired"] = *end <= now;
+      one["expired"] = *end <= scope.now;
     }
+    for (const auto& [region, login] : LoginsOf(binding, subject, scope))
+      one["logins"].push_back({{"region", region->region},
+                               {"issuer", login.issuer == nullptr ? Json() : Json(login.issuer->name)},
+                               {"mfa", login.needs_mfa},
+                               {"excepted", login.kind == checks::SubjectLogin::Kind::kExcepted}});
   }
   if (grant.state != RoleState::kFound) {
     json["role"]["state"] = grant.state == RoleState::kMissing ? "missing" : "unread";
@@ -175,6 +208,11 @@ std::string ReviewTable(const access::Review& review, const ReviewScope& scope, 
   std::vector<std::vector<std::string>> rows{
       {"SUBJECT", "NAMESPACE", "BINDING", "ROLE", "ACCESS"},
       {fmt::format("Group {}", access::kMastersGroup), "*", "(built in)", "(none)", "everything, without RBAC"}};
+  const auto add_issuer = [&](std::vector<std::string>& row, std::string cell) {
+    if (!scope.identities.empty()) row.insert(row.begin() + 1, std::move(cell));
+  };
+  add_issuer(rows[0], "ISSUER");
+  add_issuer(rows[1], IssuerCell({}, {"Group", "", std::string(access::kMastersGroup)}, scope));
   std::set<access::RbacSubject> controllers;
   std::set<access::AccessKind> of_controllers;
   bool has_expired = false;
@@ -189,6 +227,7 @@ std::string ReviewTable(const access::Review& review, const ReviewScope& scope, 
       }
       rows.push_back({SubjectCell(subject), binding.ns.empty() ? "*" : NameCell(binding.ns), NameCell(binding.name),
                       NameCell(binding.role_kind + "/" + binding.role_name), allowed});
+      add_issuer(rows.back(), IssuerCell(binding, subject, scope));
       if (const auto end = SupportGrantEnd(review, grant, subject)) {
         has_expired = has_expired || *end <= scope.now;
         rows.back().back() +=
@@ -206,6 +245,11 @@ std::string ReviewTable(const access::Review& review, const ReviewScope& scope, 
   text += rows.size() > 1 ? AlignedTable(rows) + "\n" : "No binding that was read gives them a reviewed access.\n\n";
   if (!scope.subjects.empty()) text += AllowedVerbsTable(review);
   if (has_expired) text += Wrapped("", kExpiredGrantNote, 2, kNoteWidth);
+  if (!scope.identities.empty()) text += Wrapped("", kIssuerNote, 2, kNoteWidth);
+  for (const RegionIdentity& one : scope.identities)
+    if (one.identity.enforcement != api::RegionRules::Enforcement::kEnforce)
+      text += fmt::format("The identity rules of region {} deny nothing yet.\n", one.region);
+  if (scope.identities_unread) text += "Issuers are not shown: the regions or namespaces cannot be listed.\n";
   if (!controllers.empty()) {
     std::string note =
         fmt::format("Not listed: {} of Kubernetes' own controllers (--all lists them), with:", controllers.size());
@@ -224,9 +268,16 @@ std::string ReviewJson(const access::Review& review, const ReviewScope& scope) {
   AppendJsonList(text, "unread", review.unread, [](const access::UnreadList& list) {
     return Json{{"resource", list.resource}, {"error", list.error}};
   });
-  AppendJsonList(text, "limits", kReviewLimits, [](std::string_view limit) { return Json(limit); });
+  std::vector<std::string_view> limits(kReviewLimits.begin(), kReviewLimits.end());
+  if (!scope.identities.empty()) {
+    limits.push_back(kIssuerNote);
+    AppendJsonList(text, "identities", scope.identities, [](const RegionIdentity& one) {
+      return Json{{"region", one.region}, {"enforcement", api::NameOf(one.identity.enforcement)}};
+    });
+  }
+  AppendJsonList(text, "limits", limits, [](std::string_view limit) { return Json(limit); });
   AppendJsonList(text, "bindings", review.grants,
-                 [&](const access::Grant& grant) { return GrantJson(grant, review, scope.now); });
+                 [&](const access::Grant& grant) { return GrantJson(grant, review, scope); });
   AppendJsonList(text, "permissionSets", review.roles, PermissionSetJson);
   return text + "\n}\n";
 }

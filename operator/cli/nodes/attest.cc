@@ -28,6 +28,14 @@ Error Differs(std::string_view flag, std::string_view given, std::string_view th
                   flag, Shown(given), Shown(there)));
 }
 
+std::string FiguresText(const std::optional<perimeter::Sustainability>& figures) {
+  if (!figures) return "no figures";
+  std::string text;
+  if (figures->pue) text = fmt::format("PUE {}, ", *figures->pue);
+  if (figures->renewable_percent) text += fmt::format("{}% renewable energy, ", *figures->renewable_percent);
+  return fmt::format("{}in {}", text, figures->year);
+}
+
 }  // namespace
 
 std::optional<KeyKind> ParseKeyKind(std::string_view word) {
@@ -60,8 +68,8 @@ Result<crypto::DsseEnvelope> SignAnew(const api::Node& node, const Stated& state
   const auto issued = std::chrono::floor<std::chrono::seconds>(now);
   if (stated.valid < std::chrono::seconds(1) || stated.valid > std::chrono::hours(24) * 366 * 10)
     return Fail(Error::Invalid("--valid: give a time of one second to ten years, like 720h"));
-  auto statement = MakeStatement(perimeter::IdentityOf(node),
-                                 {stated.country, stated.site, stated.host, issued, issued + stated.valid});
+  auto statement = MakeStatement(perimeter::IdentityOf(node), {stated.country, stated.site, stated.host, issued,
+                                                               issued + stated.valid, stated.sustainability});
   if (!statement) return Fail(std::move(statement.error()));
   return crypto::SignDsse(std::string(perimeter::kStatementPayloadType), *std::move(statement), key);
 }
@@ -89,6 +97,9 @@ Result<crypto::DsseEnvelope> SignToo(const api::NodeAttestation& existing, const
     const bool needed = given == &stated.country;
     if ((needed || !given->empty()) && *given != *there) return Fail(Differs(flag, *given, *there));
   }
+  if (stated.sustainability != claim.sustainability)
+    return Fail(Differs("--pue, --renewable-percent and --reporting-year", FiguresText(stated.sustainability),
+                        FiguresText(claim.sustainability)));
   if (now >= claim.expires_at) {
     return Fail(
         Error::Invalid(fmt::format("expired at {}: attest the node again", FormatTime(claim.expires_at))).While(doing));
@@ -137,6 +148,7 @@ std::string DescribeAttestation(const crypto::DsseEnvelope& envelope, const std:
                        claim.country, Shown(claim.site), Shown(claim.host), FormatTime(claim.issued_at),
                        FormatTime(claim.expires_at), envelope.signatures.size(),
                        envelope.signatures.size() == 1 ? "" : "s");
+    if (claim.sustainability) text += "the site declares: " + FiguresText(claim.sustainability) + "\n";
   }
   api::NodeAttestation made;
   made.meta.key.name = name;

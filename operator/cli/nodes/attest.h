@@ -31,6 +31,7 @@ Result<std::string> AuthorityYaml(const std::string& name, const crypto::PublicK
 struct Stated {
   std::string country, site, host;
   Duration valid{0};  // from now on
+  std::optional<perimeter::Sustainability> sustainability{};
 };
 Result<crypto::DsseEnvelope> SignAnew(const api::Node& node, const Stated& stated, const crypto::PrivateKey& key,
                                       WallTime now);

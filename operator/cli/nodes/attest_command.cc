@@ -45,6 +45,8 @@ std::string Misuse(const AttestArguments& a) {
     return "--valid: cannot be combined with --add-signature: the existing statement sets the validity";
   if (!a.add_signature && (a.site.empty() || a.host.empty() || a.valid.empty()))
     return "--site, --host and --valid: give all three, or --add-signature to sign the existing statement";
+  if ((a.pue || a.renewable_percent) != a.reporting_year.has_value())
+    return "--reporting-year: give it together with --pue, --renewable-percent or both";
   if (!a.from.empty() && !a.dry_run) return "--from: nothing is applied offline: add --dry-run, and apply the output";
   return "";
 }
@@ -52,6 +54,8 @@ std::string Misuse(const AttestArguments& a) {
 Result<crypto::DsseEnvelope> Sign(const AttestArguments& arguments, const AttestSubject& subject,
                                   const crypto::PrivateKey& key, WallTime now) {
   Stated stated{arguments.country, arguments.site, arguments.host, {}};
+  if (arguments.reporting_year)
+    stated.sustainability = {arguments.pue, arguments.renewable_percent, *arguments.reporting_year};
   if (arguments.add_signature) {
     if (!subject.existing) {
       return Fail(Error::NotFound(
@@ -134,6 +138,10 @@ CLI::App* AddAttestCommand(CLI::App& app, AttestArguments& arguments) {
   node->add_option("--site", arguments.site, "Site in that country, like 'Paris, DC3'");
   node->add_option("--host", arguments.host, "Legal name of the hosting provider");
   node->add_option("--valid", arguments.valid, "Validity period from now, like 720h");
+  node->add_option("--pue", arguments.pue, "The site's power usage effectiveness, like 1.25");
+  node->add_option("--renewable-percent", arguments.renewable_percent,
+                   "The site's share of renewable energy, from 0 to 100");
+  node->add_option("--reporting-year", arguments.reporting_year, "The year of --pue and --renewable-percent");
   node->add_option("--authority", arguments.authority, "Fail unless a region lists the key under this name");
   node->add_flag("--add-signature", arguments.add_signature,
                  "Add a signature to the existing statement, for a region that requires several authorities");

@@ -43,6 +43,8 @@ struct AttestArguments {
   std::string key;  // a file
   std::string passphrase_file;
   std::string country, site, host, valid;
+  std::optional<double> pue, renewable_percent;
+  std::optional<int> reporting_year;
   std::string authority;
   std::string name;  // of the NodeAttestation; the node's where empty
   std::string from;  // a file in the place of the cluster

@@ -11,5 +11,6 @@ namespace rempart::cli {
 
 // `id` is the first heading's.
 void WriteAccess(const checks::RegionView& region, const std::string& id, WallTime now, ReportPage& page);
+void WriteSupportRequests(std::vector<const checks::SupportAccessFacts*> requests, WallTime now, ReportPage& page);
 
 }  // namespace rempart::cli

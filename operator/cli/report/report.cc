@@ -3,12 +3,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
-#include <ranges>
 #include <utility>
 
-#include "operator/api/key_destruction.h"
 #include "operator/api/names.h"
 #include "operator/checks/facts/encryption_text.h"
 #include "operator/cli/report/platform.h"
@@ -16,18 +13,13 @@
 #include "operator/cli/report/region_map.h"
 #include "operator/cli/report/region_summary.h"
 #include "operator/cli/report/release_timeline.h"
+#include "operator/cli/report/tables.h"
 #include "operator/cli/status/status.h"
 
 namespace rempart::cli {
 namespace {
 
 std::string CountText(const std::optional<std::uint64_t>& count) { return count ? fmt::format("{}", *count) : "?"; }
-
-std::string Spread(const std::map<std::string, std::int64_t>& zones) {
-  std::string text;
-  for (const auto& [zone, pods] : zones) text += fmt::format("{}{}: {}", text.empty() ? "" : ", ", zone, pods);
-  return text;
-}
 
 // Writes the results of every region first, and their long tables last.
 class Writer {
@@ -48,7 +40,7 @@ class Writer {
     WriteReleases(facts_, page_);
     Secrets();
     for (const checks::RegionView& region : regions_) Details(region);
-    if (const auto missing = Missing(); !missing.empty()) {
+    if (const auto missing = UnreadErrors(facts_); !missing.empty()) {
       page_.Chapter(Say("Not in this report", "Absent de ce rapport"), "missing");
       page_.List(missing);
     }
@@ -84,7 +76,7 @@ class Writer {
     link("Secrets", "secrets");
     for (const checks::RegionView& region : regions_)
       link(prefix(region) + Say("Details", "Détails"), "details-" + region.status.name);
-    if (!Missing().empty()) link(Say("Not in this report", "Absent de ce rapport"), "missing");
+    if (!UnreadErrors(facts_).empty()) link(Say("Not in this report", "Absent de ce rapport"), "missing");
   }
 
   void Results(const checks::RegionView& region) {
@@ -102,6 +94,7 @@ class Writer {
     WriteClauses(region, verdicts, "clauses-" + status.name, page_);
     Violations(status);
     WritePlatform(region, regions_, page_);
+    Sustainability(region);
     WriteAccess(region, "access-" + status.name, settings_.now, page_);
   }
 
@@ -116,9 +109,17 @@ class Writer {
     Gate(status);
     if (facts_.WasRead(api::kNodes)) Nodes(region);
     if (region.KnowsPlacement()) Pods(region);
-    Workloads(region);
-    Keys(region);
-    Destructions(region);
+    WriteWorkloads(region.Own(facts_.workloads), page_);
+    WriteKeys(region.Own(facts_.keys), page_);
+    WriteDestructions(region.Own(facts_.destructions), page_);
+  }
+
+  void Sustainability(const checks::RegionView& region) {
+    // Otherwise the operator evaluates a node's attestation by another region's authorities.
+    if (region.spec.attestation.authorities.empty()) return;
+    std::set<std::string> nodes;
+    for (const checks::NodeFacts* node : region.nodes) nodes.insert(node->name);
+    WriteSustainability(facts_.sites, nodes, settings_.now, page_);
   }
 
   void Nodes(const checks::RegionView& region) {
@@ -134,22 +135,11 @@ class Writer {
     std::vector<Row> rows;
     rows.reserve(region.tenants.size());
     for (const checks::TenantPods& one : region.tenants)
-      rows.push_back({one.ns, Spread(one.by_zone), one.outside.empty() ? Say("none", "aucun") : Spread(one.outside)});
+      rows.push_back(
+          {one.ns, CountsText(one.by_zone), one.outside.empty() ? Say("none", "aucun") : CountsText(one.outside)});
     page_.Table({Say("Namespace", "Espace de noms"), Say("Pods by zone", "Pods par zone"),
                  Say("Pods outside the region, by node", "Pods hors de la région, par nœud")},
                 rows);
-  }
-
-  void Workloads(const checks::RegionView& region) {
-    std::vector<Row> rows;
-    for (const checks::WorkloadFacts* one : region.Own(facts_.workloads))
-      rows.push_back({one->ns + "/" + one->name, one->kind, Spread(one->zones),
-                      one->ready == "True" ? Say("yes", "oui") : Say("no", "non") + ": " + one->why});
-    if (rows.empty()) return;
-    page_.Section("TenantWorkloads");
-    page_.Table(
-        {Say("Workload", "Charge"), Say("Kind", "Type"), Say("Pods by zone", "Pods par zone"), Say("Ready", "Prête")},
-        rows);
   }
 
   void Gate(const RegionStatus& region) {
@@ -192,28 +182,6 @@ class Writer {
       page_.Text(fmt::format("{}: {}", Say("Not evaluated", "Non évalué"), region.audit_left_out));
   }
 
-  void Keys(const checks::RegionView& region) {
-    std::vector<Row> rows;
-    for (const checks::KeyFacts* key : region.Own(facts_.keys))
-      rows.push_back({key->ns + "/" + key->name, key->algorithm, key->state, fmt::format("{}", key->uses)});
-    if (rows.empty()) return;
-    page_.Section(Say("Keys in the region's HSM", "Clés, détenues dans le HSM de la région"));
-    page_.Table({Say("Key", "Clé"), Say("Algorithm", "Algorithme"), Say("State", "État"), Say("Uses", "Utilisations")},
-                rows);
-  }
-
-  void Destructions(const checks::RegionView& region) {
-    std::vector<Row> rows;
-    for (const checks::DestructionFacts* one : region.Own(facts_.destructions))
-      rows.push_back({one->key, one->restored ? std::string(api::kKeyRestoredReason) : one->phase, one->requested_by,
-                      one->approved_by, ReportTime(one->approved_at), ReportTime(one->destroyed_at)});
-    if (rows.empty()) return;
-    page_.Section(Say("Key destructions", "Destructions de clés"));
-    page_.Table({Say("Key", "Clé"), Say("State", "État"), Say("Requested by", "Demandée par"),
-                 Say("Approved by", "Approuvée par"), Say("Approved", "Approuvée le"), Say("Destroyed", "Détruite le")},
-                rows);
-  }
-
   // A verdict of its own: a region on a managed cluster cannot use the KMS plugin, and is no worse for that.
   void Secrets() {
     using State = checks::SecretsEncryption::State;
@@ -243,13 +211,6 @@ class Writer {
             "Cette section repose sur les métriques et le contrôle de santé du seul serveur d'API qui a répondu. Le "
             "plugin KMS de Rempart n'est reconnu qu'à son nom de fournisseur, rempart. Les anciennes révisions dans "
             "etcd, les sauvegardes et le chiffrement des disques ne sont pas vérifiés."));
-  }
-
-  std::vector<std::string> Missing() const {
-    std::vector<std::string> errors = facts_.left_out;
-    for (const std::string& error : std::views::values(facts_.unread))
-      if (std::ranges::count(errors, error) == 0) errors.push_back(error);
-    return errors;
   }
 
   std::string Say(fmt::format_string<> english, fmt::format_string<> french) const {

@@ -1,4 +1,5 @@
 #include "operator/cli/report/report_command.h"
+#include "operator/cli/report/tenant_report.h"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -29,7 +30,9 @@ CLI::App* AddReportCommand(CLI::App& app, ReportArguments& arguments) {
       "\n"
       "  kubectl rempart report --html region.html\n"
       "  kubectl rempart report --html - --language fr > rapport.html\n"
+      "  kubectl rempart report --html acme.html -n acme\n"
       "  kubectl rempart report --evidence evidence");
+  report->add_option("-n,--namespace", arguments.ns, "Write a tenant's report, with nothing of other namespaces");
   report->add_option("--html", arguments.file, "The file to write; - for standard output");
   report->add_option("--evidence", arguments.evidence, "A new or empty folder for the signed documents and the report");
   report->add_option("--language", arguments.language, "en or fr; default: the regions' language")
@@ -40,15 +43,17 @@ CLI::App* AddReportCommand(CLI::App& app, ReportArguments& arguments) {
 CommandResult Report(const ReportArguments& arguments, const ReportDeps& deps) {
   const bool collects = !arguments.evidence.empty();
   if (!collects && arguments.file.empty()) return Unusable("give --html FILE, --evidence FOLDER, or both");
+  if (collects && !arguments.ns.empty())
+    return Unusable("--evidence has every tenant's documents, so it cannot be combined with -n: use --html FILE");
   // Reading a large cluster takes a while, so a wrong folder is reported first.
   if (const Status usable = collects ? deps.check_folder(arguments.evidence, arguments.file) : Status(); !usable)
     return Unusable(usable.error().message);
   const auto facts = deps.facts();
   if (!facts) return Unusable(facts.error().message);
   const Language language = LanguageOf(arguments.language, facts->regions);
-  const std::string page = ReportHtml(
-      *facts,
-      {.language = language, .rules = deps.rules(language), .tool_version = deps.tool_version, .now = deps.now});
+  const ReportSettings settings{language, deps.rules(language), deps.tool_version, deps.now};
+  const std::string page =
+      arguments.ns.empty() ? ReportHtml(*facts, settings) : TenantReportHtml(arguments.ns, *facts, settings);
   const bool writes_file = !arguments.file.empty() && arguments.file != "-";
   if (const Status written = writes_file ? deps.write(arguments.file, page) : Status(); !written)
     return Unusable(written.error().message);

@@ -21,6 +21,7 @@ struct ReportArguments {
   std::string file;      // "-" for standard output; "" for none
   std::string language;  // "en", "fr", or "": the regions'
   std::string evidence;  // a folder; "" for none
+  std::string ns{};      // of a tenant's report; "" for the cluster's
 };
 CLI::App* AddReportCommand(CLI::App& app, ReportArguments& arguments);
 

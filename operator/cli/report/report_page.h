@@ -52,6 +52,8 @@ class ReportPage {
     return api::Say<Args...>(language_, english, french, std::forward<Args>(args)...);
   }
 
+  api::Language language() const { return language_; }
+
   void Begin(std::string_view title);
   void Chapter(std::string_view title, std::string_view id = "");
   void Section(std::string_view title, std::string_view id = "");

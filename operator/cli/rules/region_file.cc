@@ -8,6 +8,7 @@
 
 #include "operator/api/names.h"
 #include "operator/cli/rules/region_schema.h"
+#include "src/base/read_file.h"
 #include "src/kube/decode.h"
 #include "src/manifest/for_each_object.h"
 
@@ -76,6 +77,13 @@ Result<RegionFile> ReadRegion(std::string content, const std::string& file) {
   auto region = ReadOne(*std::move(found), file, api::kRegions, RegionSchema(), api::DecodeSovereignRegion);
   if (!region) return Fail(std::move(region.error()));
   return RegionFile{*std::move(region), std::move(profiles), DefaultsAmong(classes), states_pod_security};
+}
+
+Result<RegionFile> LoadRegionFile(const std::string& file) {
+  constexpr std::size_t kMaxRegionFile = 4 * 1024 * 1024;
+  auto content = ReadFile(file, kMaxRegionFile);
+  if (!content) return Fail(std::move(content.error()));
+  return ReadRegion(*std::move(content), file);
 }
 
 Result<std::vector<api::HostingProfile>> ReadProfiles(std::string content, const std::string& file) {

@@ -25,6 +25,8 @@ struct RegionFile {
 // and what is dropped would judge nothing. `file` is for errors. kInvalid: no region, more than one, or an object that
 // cannot be used, with field and fix.
 Result<RegionFile> ReadRegion(std::string content, const std::string& file);
+// The same, from the file of this name.
+Result<RegionFile> LoadRegionFile(const std::string& file);
 
 // The HostingProfiles among the documents of `content`, read in the same way.
 Result<std::vector<api::HostingProfile>> ReadProfiles(std::string content, const std::string& file);

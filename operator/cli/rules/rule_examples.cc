@@ -101,6 +101,10 @@ constexpr Example kExamples[] = {
     {"RP-711", "kubectl create token ACCOUNT --duration 10m   # without --bound-object-kind"},
     {"RP-712", "spec:\n  serviceAccountName: default"},
     {"RP-713", "kubectl get --raw /api/v1/nodes/NODE/proxy/metrics   # other paths: by one of spec.access.nodeProxy"},
+    {"RP-714", "kubectl rempart identity check {region}   # says whether your login is admitted"},
+    {"RP-715", "kubectl create token ACCOUNT --duration 10m   # within spec.access.identity.maxTokenDuration"},
+    {"RP-716",
+     "kubectl rempart support approve NAME   # with a login that is not from spec.access.identity.supportIssuer"},
 };
 
 std::string FirstOf(const std::vector<std::string>& names, std::string_view otherwise) {

@@ -5,6 +5,7 @@
 #include <ranges>
 #include <utility>
 
+#include "operator/api/identity.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/kube/decode.h"
@@ -18,9 +19,9 @@ Result<Json> JsonOfReply(const Result<kube::Reply>& reply) {
 }
 
 Result<Caller> GetCaller(const SupportDeps& deps) {
-  constexpr kube::Resource kReviews{"authentication.k8s.io", "v1", "selfsubjectreviews", "SelfSubjectReview", false};
-  const Json question = {{"apiVersion", kReviews.ApiVersion()}, {"kind", kReviews.kind}};
-  const auto review = JsonOfReply(deps.api.Create(kReviews, "", question.dump(), {}));
+  const Json question = {{"apiVersion", api::kSelfSubjectReviews.ApiVersion()},
+                         {"kind", api::kSelfSubjectReviews.kind}};
+  const auto review = JsonOfReply(deps.api.Create(api::kSelfSubjectReviews, "", question.dump(), {}));
   if (!review) return Fail(review.error());
   std::string name = TextOrEmpty(ValueAt(*review, {"status", "userInfo", "username"}));
   if (name.empty()) return Fail(Error::Internal("the API server's SelfSubjectReview names no user"));

@@ -45,6 +45,7 @@ int main(int argc, char** argv) {
   AccessReviewArguments review_arguments;
   InitArguments init_arguments;
   EnforceArguments enforce_arguments;
+  IdentityArguments identity_arguments;
   CLI::App app(
       "Set up and operate sovereign regions: data residency, local keys and staged updates. Start with `init`.",
       "kubectl rempart");
@@ -55,7 +56,7 @@ int main(int argc, char** argv) {
   app.add_option("--context", flags.context, "Kubeconfig context; default: the current one");
   // Like kubectl, accept these flags on every command. `check`, `fix` and `key` also have a -n of their own.
   app.add_option("-n,--namespace", flags.ns,
-                 "Used by `access`, `check`, `fix`, `key` and `support`; the others ignore it");
+                 "Used by `access`, `check`, `fix`, `key`, `report` and `support`; the others ignore it");
   app.add_flag("-A,--all-namespaces", flags.all_namespaces, "Used by `access review` and `support list`");
   const auto* init = AddInitCommand(app, init_arguments);
   const auto* enforce = AddEnforceCommand(app, enforce_arguments);
@@ -91,6 +92,7 @@ int main(int argc, char** argv) {
   access_command->require_subcommand(1);
   const auto* access_review = AddAccessReviewCommand(*access_command, review_arguments);
   const auto* access_log_command = AddAccessLogCommand(*access_command, access_log_arguments);
+  const auto* identity = AddIdentityCommand(app, identity_arguments);
   auto* report = AddReportCommand(app, report_arguments);
   AddCollectOptions(*report, collect_arguments);
   const auto* verify = AddVerifyCommand(app, verify_arguments);
@@ -128,6 +130,7 @@ int main(int argc, char** argv) {
   if (release->parsed()) return RunReleaseCommand(release_arguments, flags);
   if (access_review->parsed()) return RunAccessReviewCommand(review_arguments, flags);
   if (access_log_command->parsed()) return RunAccessLogCommand(access_log_arguments, flags);
+  if (identity->parsed()) return RunIdentityCommand(identity_arguments, flags);
   if (report->parsed()) return RunReportCommand(report_arguments, collect_arguments, flags);
   if (verify->parsed()) return Print(VerifyEvidence(verify_arguments, SystemClock().Now()));
   if (completion->parsed()) return Print({CompletionScript(shell), "", 0});

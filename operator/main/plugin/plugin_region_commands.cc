@@ -32,7 +32,6 @@ namespace {
 
 using namespace rempart::cli;
 
-constexpr std::size_t kMaxRegionFile = 4 * 1024 * 1024;
 constexpr unsigned kCompletionSeconds = 3;
 constexpr std::size_t kUsualWidth = 100;
 constexpr std::chrono::seconds kStatusRefreshInterval{2};
@@ -62,9 +61,7 @@ Result<std::string> ExplainNode(kube::Api& api, const std::string& name, WallTim
 Result<cli::RulesOfWhom> WhoseRules(const std::string& region_file, const std::string& kubeconfig,
                                     const std::string& context) {
   if (!region_file.empty()) {
-    auto content = ReadFile(region_file, kMaxRegionFile);
-    if (!content) return Fail(std::move(content.error()));
-    auto read = cli::ReadRegion(*std::move(content), region_file);
+    auto read = cli::LoadRegionFile(region_file);
     if (!read) return Fail(std::move(read.error()));
     cli::RulesOfWhom whom{{read->region}, {}};
     whom.places = cli::PlacesOfRegions(whom.regions, read->profiles);
@@ -123,6 +120,16 @@ int RunEnforceCommand(const EnforceArguments& arguments, const GlobalFlags& flag
                                    .show = [](const std::string& text) { Print({text}); },
                                    .confirm = Confirm,
                                    .page = PageOf(STDOUT_FILENO, kUsualWidth)}));
+}
+
+int RunIdentityCommand(const IdentityArguments& arguments, const GlobalFlags& flags) {
+  Cluster cluster;
+  const auto connect = [&]() -> Result<kube::Api*> {
+    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
+      return Fail(std::move(connected.error()));
+    return &cluster.api();
+  };
+  return Print(RunIdentity(arguments, connect));
 }
 
 int RunStatusCommand(const StatusArguments& arguments, const GlobalFlags& flags) {

@@ -8,6 +8,7 @@
 #include "operator/cli/check/check_command.h"
 #include "operator/cli/enforce/enforce_command.h"
 #include "operator/cli/fix/fix_command.h"
+#include "operator/cli/identity/identity_command.h"
 #include "operator/cli/init/init_command.h"
 #include "operator/cli/nodes/attest_command.h"
 #include "operator/cli/rules/policies_command.h"
@@ -18,6 +19,7 @@ namespace rempart::plugin {
 
 int RunInitCommand(const cli::InitArguments& arguments, const GlobalFlags& flags);
 int RunEnforceCommand(const cli::EnforceArguments& arguments, const GlobalFlags& flags);
+int RunIdentityCommand(const cli::IdentityArguments& arguments, const GlobalFlags& flags);
 int RunStatusCommand(const cli::StatusArguments& arguments, const GlobalFlags& flags);
 int RunPoliciesCommand(const cli::PoliciesArguments& arguments, const GlobalFlags& flags);
 int RunExplainNodeCommand(const std::string& node, const GlobalFlags& flags);

@@ -182,7 +182,8 @@ int RunAccessLogCommand(AccessLogArguments arguments, const GlobalFlags& flags) 
   return Print(RunAccessLog(arguments, {.read_stdin = ReadStdin, .write = write, .now = SystemClock().Now()}));
 }
 
-int RunReportCommand(const ReportArguments& arguments, const CollectArguments& collect, const GlobalFlags& flags) {
+int RunReportCommand(ReportArguments arguments, const CollectArguments& collect, const GlobalFlags& flags) {
+  if (arguments.ns.empty()) arguments.ns = flags.ns;
   std::optional<crypto::PrivateKey> index_key;
   if (!collect.key.empty()) {
     auto key = SigningKey(collect.key, collect.passphrase_file, [] { return AskSecret("Passphrase of the key: "); });
@@ -194,7 +195,7 @@ int RunReportCommand(const ReportArguments& arguments, const CollectArguments& c
   deps.facts = [&]() -> Result<checks::Facts> {
     if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
       return Fail(std::move(connected.error()));
-    return ReadReportFacts(cluster.api());
+    return arguments.ns.empty() ? ReadReportFacts(cluster.api()) : ReadTenantFacts(cluster.api(), arguments.ns);
   };
   deps.rules = RuleTextsIn;
   deps.write = WriteFile;

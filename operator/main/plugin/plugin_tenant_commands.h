@@ -24,7 +24,6 @@ int RunReleaseCommand(const cli::ReleaseArguments& arguments, const GlobalFlags&
 int RunSupportCommand(cli::SupportArguments arguments, const GlobalFlags& flags);
 int RunAccessReviewCommand(cli::AccessReviewArguments arguments, const GlobalFlags& flags);
 int RunAccessLogCommand(cli::AccessLogArguments arguments, const GlobalFlags& flags);
-int RunReportCommand(const cli::ReportArguments& arguments, const cli::CollectArguments& collect,
-                     const GlobalFlags& flags);
+int RunReportCommand(cli::ReportArguments arguments, const cli::CollectArguments& collect, const GlobalFlags& flags);
 
 }  // namespace rempart::plugin

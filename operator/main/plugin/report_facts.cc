@@ -37,4 +37,14 @@ Result<checks::Facts> ReadReportFacts(kube::Api& api) {
   return facts;
 }
 
+Result<checks::Facts> ReadTenantFacts(kube::Api& api, const std::string& ns) {
+  const auto reply = api.Get(api::kNamespaces, {"", ns}, {});
+  const auto view = reply ? kube::ParseOnThread(reply->body) : Fail(reply.error());
+  const auto tenant = view ? api::DecodeNamespace(*view) : Fail(view.error());
+  if (!tenant) return Fail(tenant.error());
+  checks::Facts facts{.read_at = SystemClock().Now()};
+  checks::FactReader(api, facts).ReadNamespace(*tenant);
+  return facts;
+}
+
 }  // namespace rempart

@@ -23,10 +23,6 @@ constexpr std::size_t kProblemsNamed = 5;
 constexpr std::size_t kSaidBytes = 200;  // of what the server said
 constexpr std::size_t kRefusalBytes = 300;
 
-std::string_view ModeName(RegionRules::Enforcement mode) {
-  return mode == RegionRules::Enforcement::kAudit ? "Audit" : "Warn";
-}
-
 GateView NothingToProve(std::string reason, std::string message) {
   return {.self_tested = {"SelfTested", "Unknown", std::move(reason), std::move(message)}};
 }
@@ -171,7 +167,7 @@ GateView ModeNotActive(const api::SovereignRegion& region, const GateProof& proo
   const ProbeProblem worst = std::ranges::min(proof.problems, {}, &ProbeProblem::kind);
   std::string message = Say(language, "spec.enforcement is {}, but a dry run of {} got another answer: {}",
                             "spec.enforcement est {}, mais un essai à blanc de {} a eu une autre réponse : {}",
-                            ModeName(region.rules.enforcement), worst.rule, CleanText(worst.message, kRefusalBytes));
+                            api::NameOf(region.rules.enforcement), worst.rule, CleanText(worst.message, kRefusalBytes));
   if (!proof.ns.empty()) message.insert(0, Say(language, "in namespace {}: ", "dans l'espace de noms {} : ", proof.ns));
   return {.self_tested = {"SelfTested", "False", std::string(ReasonOf(proof.problems)), std::move(message)},
           .state = State::kFailed};
@@ -180,7 +176,7 @@ GateView ModeNotActive(const api::SovereignRegion& region, const GateProof& proo
 // Of a region in Warn or Audit mode.
 GateView ViewMode(const api::SovereignRegion& region, const std::optional<GateProof>& proof, const Json& before) {
   const Language language = region.rules.language;
-  const std::string_view mode = ModeName(region.rules.enforcement);
+  const std::string_view mode = api::NameOf(region.rules.enforcement);
   const bool tested = proof && proof->uid == region.meta.uid && proof->generation == region.meta.generation;
   if (tested && !proof->problems.empty()) return ModeNotActive(region, *proof);
   const bool active = tested ? proof->mode_active || proof->no_namespace : ModeWasActive(region, before);

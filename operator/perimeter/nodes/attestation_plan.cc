@@ -108,13 +108,15 @@ AttestationPlan PlanAttestation(const AttestationObservation& observed, WallTime
     status["country"] = claim->country;
     status["site"] = claim->site;
     status["host"] = claim->host;
+    if (claim->sustainability) status.update(SustainabilityJson(*claim->sustainability));
     status["issuedAt"] = FormatTime(claim->issued_at);
     status["expiresAt"] = FormatTime(claim->expires_at);
     if (judged.verdict.holds_until) status["validUntil"] = FormatTime(*judged.verdict.holds_until);
   }
   if (!judged.verdict.signers.empty()) status["authorities"] = judged.verdict.signers;
-  plan.status_patch = kube::StatusPatch(
-      before, std::move(status), {"country", "site", "host", "issuedAt", "expiresAt", "validUntil", "authorities"});
+  plan.status_patch = kube::StatusPatch(before, std::move(status),
+                                        {"country", "site", "host", "pue", "renewablePercent", "reportingYear",
+                                         "issuedAt", "expiresAt", "validUntil", "authorities"});
   if (!api::SaidBefore(conditions_before, valid)) TellChange(observed, valid, plan);
   if (observed.node == nullptr) return plan;
   if (const auto next = NextChange(*observed.node, observed.regions, {{}, now, observed.attestations}))

@@ -17,6 +17,7 @@
 #include "operator/api/node_attestation.h"
 #include "operator/api/observed.h"
 #include "src/base/clock.h"
+#include "src/base/json.h"
 #include "src/base/result.h"
 
 namespace rempart::perimeter {
@@ -41,6 +42,16 @@ NodeIdentity IdentityOf(const api::Node& node);
 // sha256sum. kInvalid where name, system UUID or machine id is empty: what has no id cannot be told from another.
 Result<std::string> NodeDigest(const NodeIdentity& node);
 
+// The site's figures for one year, as the authorities declare them. Rempart measures nothing.
+struct Sustainability {
+  std::optional<double> pue;  // power usage effectiveness
+  std::optional<double> renewable_percent;
+  int year = 0;
+  bool operator==(const Sustainability&) const = default;
+};
+// Returns pue, renewablePercent and reportingYear, as the statement and a NodeAttestation's status have them.
+Json SustainabilityJson(const Sustainability& figures);
+
 // What the authorities say of a node.
 struct HostingClaim {
   std::string country;    // ISO 3166-1 alpha-2
@@ -48,6 +59,7 @@ struct HostingClaim {
   std::string host;       // the legal name of who hosts it: the same
   WallTime issued_at{};   // from then on it holds; between the years 2000 and 2200
   WallTime expires_at{};  // from then on no longer; after issued_at
+  std::optional<Sustainability> sustainability{};
   bool operator==(const HostingClaim&) const = default;
 };
 

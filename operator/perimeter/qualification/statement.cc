@@ -1,6 +1,7 @@
 // The statement that is signed (declared in attestation.h).
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "operator/perimeter/qualification/attestation.h"
 #include "src/base/hex.h"
 #include "src/base/json.h"
+#include "src/base/json_members.h"
 #include "src/crypto/digest.h"
 #include "src/kube/decode.h"
 
@@ -79,6 +81,31 @@ void ReadPredicate(const Field& at, SpecReader& reader, HostingClaim& claim) {
   }
 }
 
+// Returns "" if the figures are plausible. The comparisons also reject NaN.
+std::string_view SustainabilityProblem(const Sustainability& figures, WallTime issued) {
+  const auto is_within = [](std::optional<double> value, double least, double most) {
+    return !value || (*value >= least && *value <= most);
+  };
+  const std::chrono::year_month_day date(std::chrono::floor<std::chrono::days>(issued));
+  if (!figures.pue && !figures.renewable_percent) return "give pue, renewablePercent or both";
+  if (!is_within(figures.pue, 1, 10)) return "pue must be from 1 to 10, like 1.25";
+  if (!is_within(figures.renewable_percent, 0, 100)) return "renewablePercent must be from 0 to 100";
+  if (figures.year < 2000 || figures.year > static_cast<int>(date.year()))
+    return "reportingYear must be from 2000 to the year of issuedAt";
+  return "";
+}
+
+// Unusable figures are left out, and do not invalidate the statement: older ones were free to use this member's name.
+std::optional<Sustainability> ReadSustainability(const Json& member, WallTime issued) {
+  const auto number = [&](const char* name) {
+    const Json& value = ValueAt(member, {name});
+    return value.is_number() ? std::optional(value.get<double>()) : std::nullopt;
+  };
+  const double year = std::clamp(number("reportingYear").value_or(0), 0.0, 10'000.0);
+  const Sustainability figures{number("pue"), number("renewablePercent"), static_cast<int>(year)};
+  return SustainabilityProblem(figures, issued).empty() ? std::optional(figures) : std::nullopt;
+}
+
 std::string Netstring(std::string_view text) { return fmt::format("{}:{},", text.size(), text); }
 
 WallTime Seconds(WallTime time) { return std::chrono::floor<std::chrono::seconds>(time); }
@@ -103,12 +130,18 @@ Result<std::string> NodeDigest(const NodeIdentity& node) {
                            Netstring(node.machine_id));
 }
 
+Json SustainabilityJson(const Sustainability& figures) {
+  Json json = {{"reportingYear", figures.year}};
+  if (figures.pue) json["pue"] = *figures.pue;
+  if (figures.renewable_percent) json["renewablePercent"] = *figures.renewable_percent;
+  return json;
+}
+
 Result<HostingStatement> ReadStatement(std::string_view payload) {
   // Twice: this parser bounds size and depth and refuses a name that comes twice, of which the other would take the
   // first.
-  if (auto parsed = ParseJson(payload, {.max_bytes = kMaxStatement, .max_depth = kMaxDepth, .unique_keys = true});
-      !parsed)
-    return Fail(std::move(parsed).error().While("statement"));
+  auto parsed = ParseJson(payload, {.max_bytes = kMaxStatement, .max_depth = kMaxDepth, .unique_keys = true});
+  if (!parsed) return Fail(std::move(parsed).error().While("statement"));
   kube::Document document(kMaxStatement);
   const auto view = document.Parse(payload);
   if (!view) return Fail(Error(view.error()).While("statement"));
@@ -124,21 +157,28 @@ Result<HostingStatement> ReadStatement(std::string_view payload) {
     ReadPredicate(root["predicate"], reader, statement.claim);
   }
   if (auto problem = std::move(reader).TakeProblem(); !problem.empty()) return Fail(Error::Invalid(std::move(problem)));
+  statement.claim.sustainability =
+      ReadSustainability(ValueAt(*parsed, {"predicate", "sustainability"}), statement.claim.issued_at);
   return statement;
 }
 
 Result<std::string> MakeStatement(const NodeIdentity& node, const HostingClaim& claim) {
   const auto digest = NodeDigest(node);
   if (!digest) return Fail(digest.error());
-  const Json json = {{"_type", kStatementType},
-                     {"subject", Json::array({{{"name", node.name}, {"digest", {{"sha256", *digest}}}}})},
-                     {"predicateType", kHostingPredicate},
-                     {"predicate",
-                      {{"country", claim.country},
-                       {"site", claim.site},
-                       {"host", claim.host},
-                       {"issuedAt", FormatTime(claim.issued_at)},
-                       {"expiresAt", FormatTime(claim.expires_at)}}}};
+  Json json = {{"_type", kStatementType},
+               {"subject", Json::array({{{"name", node.name}, {"digest", {{"sha256", *digest}}}}})},
+               {"predicateType", kHostingPredicate},
+               {"predicate",
+                {{"country", claim.country},
+                 {"site", claim.site},
+                 {"host", claim.host},
+                 {"issuedAt", FormatTime(claim.issued_at)},
+                 {"expiresAt", FormatTime(claim.expires_at)}}}};
+  if (const auto& figures = claim.sustainability) {
+    if (const auto problem = SustainabilityProblem(*figures, claim.issued_at); !problem.empty())
+      return Fail(Error::Invalid(fmt::format("statement.predicate.sustainability: {}", problem)));
+    json["predicate"]["sustainability"] = SustainabilityJson(*figures);
+  }
   std::string text = json.dump(-1, ' ', false, Json::error_handler_t::replace);
   const auto read = ReadStatement(text);
   if (!read) return Fail(read.error());

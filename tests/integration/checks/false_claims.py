@@ -9,7 +9,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass
 
-from green_installation import PROFILE, Installation, own_pod
+from green_installation import CUSTOMERS, IDENTITY, PROFILE, STAFF, Installation, own_pod
 
 from lib.api import Object
 from lib.chart import NAMESPACE
@@ -44,6 +44,10 @@ def patch(kind: str, name: str, change: Object) -> Fault:
 
 def region(**spec: object) -> Fault:
     return patch("SovereignRegion", "france", {"spec": spec})
+
+
+def identity(change: Object) -> Fault:
+    return region(access={"identity": change})
 
 
 def create(resource: Object) -> Fault:
@@ -118,9 +122,8 @@ def profile_is_pruned(site: Installation, repair: ExitStack) -> None:
     site.api.delete("HostingProfile", "own")
 
 
-def binding_is_deleted(site: Installation, repair: ExitStack) -> None:
-    stop("operator")(site, repair)
-    site.api.delete("ValidatingAdmissionPolicyBinding", "france.pods.rempart.dev")
+def binding_is_deleted(policy: str) -> Fault:
+    return both(stop("operator"), lambda site, _: site.api.delete("ValidatingAdmissionPolicyBinding", f"france.{policy}.rempart.dev"))
 
 
 def binding_cannot_be_restored(site: Installation, repair: ExitStack) -> None:
@@ -160,7 +163,7 @@ CASES = {
     "operator_stops_in_audit": Case(operator_stops_in("Audit"), {"operator": VIOLATED, "region": UNKNOWN}, 1, OPERATOR_DOWN),
     "operator_stops_in_warn": Case(operator_stops_in("Warn"), {"operator": VIOLATED, "namespaces": UNKNOWN, "admission-policies": UNKNOWN}, 1,
                                    OPERATOR_DOWN),
-    "binding_is_deleted": Case(binding_is_deleted, {"admission-policies": VIOLATED, "placement": UNKNOWN}, 1, OPERATOR_DOWN),
+    "binding_is_deleted": Case(binding_is_deleted("pods"), {"admission-policies": VIOLATED, "placement": UNKNOWN}, 1, OPERATOR_DOWN),
     "binding_cannot_be_restored": Case(binding_cannot_be_restored, {"admission-policies": VIOLATED, "egress": UNKNOWN}, 1),
     "profile_is_pruned": Case(profile_is_pruned,
                               {"region": VIOLATED, "placement": UNKNOWN, "data-in-eu": UNKNOWN, "own-pods": UNKNOWN, "waves": UNKNOWN}, 1),
@@ -205,4 +208,14 @@ CASES = {
     "releases_cannot_be_listed": Case(revoke("list", "releases"), {"expiry": UNKNOWN}, as_operator=True),
     "service_is_pruned": Case(create(KEYS_WITHOUT_SERVICE), {"key-service": VIOLATED, "local-keys": UNKNOWN}, 1),
     "staff_can_read_logs": Case(bind("view", "Group", "support"), {"support-consent": VIOLATED}),
+    "certificate_user_reads_secrets": Case(bind("edit", "User", "contractor", "acme"),
+                                           {"local-identity": VIOLATED, "mfa": VIOLATED, "separate-issuers": VIOLATED}),
+    "tenant_impersonates_an_excepted_account": Case(
+        both(identity({"except": [*IDENTITY["except"], "user:system:serviceaccount:acme:flux"]}), bind("edit", "Group", "customers:dev", "acme")),
+        {"local-identity": VIOLATED, "mfa": VIOLATED}),
+    "password_counts_and_staff_share_the_directory": Case(
+        identity({"issuers": [CUSTOMERS | {"require": {"rempart.dev/amr": ["pwd", "otp"]}}, STAFF | {"url": CUSTOMERS["url"]}]}),
+        {"mfa": VIOLATED, "separate-issuers": VIOLATED}),
+    "identity_binding_is_deleted": Case(binding_is_deleted("identity"), dict.fromkeys(("local-identity", "mfa", "separate-issuers"), UNKNOWN), 1,
+                                        OPERATOR_DOWN),
 }

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 from lib.api import Object
 from lib.chart import NAMESPACE, RBAC_KINDS, render
 from lib.cluster import Cluster
-from lib.key_consents import Key, grant_roles
+from lib.key_consents import ADMIN, TENANT, Key, grant_roles
 from lib.key_service import KeyService
 from lib.monitoring import ON
 from lib.net import NO_ANSWER, free_port, http_get
@@ -20,6 +20,10 @@ DIGEST = "sha256:" + "1" * 64
 ZONES = ["fr-par-1", "fr-par-2", "fr-par-3"]
 PROFILE = custom_resource("HostingProfile", "own", {
     "system": "Our own rooms", "provider": "Example", "locations": [{"region": "fr-par", "zones": ZONES, "country": "FR", "source": "the contract"}]})
+CUSTOMERS, STAFF = ({"name": name, "usernamePrefix": f"{name}:", "url": f"https://{name}.example", "require": {"rempart.dev/amr": ["otp"]}}
+                    for name in ("customers", "staff"))
+IDENTITY: Object = {"enforcement": "Enforce", "issuers": [CUSTOMERS, STAFF], "supportIssuer": "staff",
+                    "except": ["group:system:masters", f"user:{TENANT}", f"user:{ADMIN}"]}
 SPEC: Object = {
     "country": "FR", "enforcement": "Enforce", "podSecurity": "Baseline",
     "hosting": {"profile": "own", "onLoss": {"action": "Cordon", "gracePeriod": "1s"}},
@@ -27,7 +31,7 @@ SPEC: Object = {
     "storage": {"classes": ["encrypted"], "requireEncryption": True},
     "network": {"egress": [{"cidr": "10.0.0.0/8"}]},
     "keys": {"externalStores": "Deny"}, "tenantKeys": {"destructionDelay": "1s"},
-    "access": {"support": {"staff": ["group:support"], "approvers": ["group:tenants"]}},
+    "access": {"support": {"staff": ["group:support"], "approvers": ["group:tenants"]}, "identity": IDENTITY},
 }
 EGRESS_POLICY = """
 apiVersion: networking.k8s.io/v1

@@ -24,13 +24,14 @@ inline void AddTenant(Facts& facts, const std::string& name, std::map<std::strin
   if (!pods.empty()) facts.pods[name] = std::move(pods);
 }
 
-// With the ClusterRoles `everything`, `secrets`, `support-token`, `named-proxy` and `harmless`.
+// With the ClusterRoles `everything`, `secrets`, `support-token`, `named-proxy`, `impersonate` and `harmless`.
 inline access::Review Rbac(std::vector<access::RbacBinding> bindings) {
   return access::ReviewAccess(
       {.roles = {{"", "everything", {{{"*"}, {"*"}, {"*"}, {}}}},
                  {"", "secrets", {{{"get"}, {""}, {"secrets"}, {}}}},
                  {"", "support-token", {{{"create"}, {""}, {"serviceaccounts/token"}, {"rempart-support-1-a"}}}},
                  {"", "named-proxy", {{{"create"}, {""}, {"pods/proxy"}, {"https:rempart-keys-0:8200"}}}},
+                 {"", "impersonate", {{{"impersonate"}, {""}, {"serviceaccounts"}, {}}}},
                  {"", "harmless", {{{"get"}, {""}, {"configmaps"}, {}}}}},
        .bindings = std::move(bindings)});
 }
@@ -43,7 +44,10 @@ inline Facts SoundCluster() {
       "hosting": {"locations": [{"region": "fr-par", "zones": ["fr-par-1", "fr-par-2"], "country": "FR"}]},
       "images": {"requireRelease": true}, "storage": {"classes": ["local"], "requireEncryption": true}, "keys": {},
       "network": {"egress": [{"cidr": "10.0.0.0/8"}]},
-      "access": {"support": {"staff": ["group:support", "user:sam"], "approvers": ["group:tenants"]}}},
+      "access": {"support": {"staff": ["group:support", "user:sam"], "approvers": ["group:tenants"]},
+        "identity": {"enforcement": "Enforce", "supportIssuer": "staff", "issuers": [
+          {"name": "customers", "usernamePrefix": "acme:", "url": "https://a", "require": {"rempart.dev/amr": ["otp"]}},
+          {"name": "staff", "usernamePrefix": "staff:", "url": "https://b", "require": {"rempart.dev/acr": ["mfa"]}}]}}},
     "status": {"observedGeneration": 1, "nodes": {"qualified": 2, "outside": 1}, "namespaces": {"governed": 1},
       "audit": {"objects": 9, "violations": 0, "lastJudged": "2026-12-01T09:58:00Z"},
       "checks": {"time": "2026-12-01T10:00:00Z", "intervalSeconds": 30, "auditIntervalSeconds": 300},
@@ -59,7 +63,8 @@ inline Facts SoundCluster() {
     "spec": {"region": "france", "approvals": {"quorum": 2}, "waves": [{}, {}]},
     "status": {"conditions": [{"type": "Ready", "status": "True", "observedGeneration": 2},
                               {"type": "WavesEnforced", "status": "True", "observedGeneration": 2}]}})"));
-  facts.policies = facts.policy_bindings = {"france.nodes.rempart.dev", "france.pods.rempart.dev"};
+  facts.policies = facts.policy_bindings = {"france.identity.rempart.dev", "france.identitynamespaces.rempart.dev",
+                                            "france.nodes.rempart.dev", "france.pods.rempart.dev"};
   facts.own_pods = {{"rempart-1", "paris-1"}};
   for (const char* component : {"keys", "receiver", "evaluator"}) {
     facts.heartbeats.push_back({.component = component, .renewed = Now(), .expires = Now() + std::chrono::minutes(1)});

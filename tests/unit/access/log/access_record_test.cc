@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "operator/access/log/caller_login.h"
+
 namespace rempart::access_log::access_record_test {
 
 using testing::ElementsAre;
@@ -82,6 +84,25 @@ std::string VerdictOf(const std::vector<AuditEvent>& events) {
   if (record.entries.empty()) return "no entry";
   const Verdict& verdict = record.entries.back().verdict;
   return std::string(NameOf(verdict.coverage)) + (verdict.reason.empty() ? "" : ": " + verdict.reason);
+}
+
+TEST(AccessRecord, OneMethodIsNotMfa) {
+  for (const char* methods : {"", "pwd", "otp", "pwd,sms"}) EXPECT_FALSE(ShowsMfa({.methods = methods})) << methods;
+  for (const char* methods : {"mfa", "pwd,otp"}) EXPECT_TRUE(ShowsMfa({.methods = methods})) << methods;
+}
+
+TEST(AccessRecord, AWithheldCallerHasNoLogin) {
+  AuditEvent event = Request("rival:eve", "secrets", "", 10);
+  event.login = {"https://rival.example", "pwd", ""};
+  event.ns.clear();
+  event.code = 403;
+  event.server_failure = true;
+  RecordOptions options = Acme();
+  options.identity = {.issuers = {{"customers", "acme:"}}};
+  const Entry entry = RecordOf({event}, options).entries.at(0);
+  EXPECT_EQ(entry.event.user, "(withheld)");
+  EXPECT_EQ(entry.event.login, Login());
+  EXPECT_FALSE(entry.unlisted_login);
 }
 
 TEST(AccessRecord, AStreamIsOneEntryThatNamesThePerson) {

@@ -49,6 +49,19 @@ class SupportRules : public ::testing::Test {
   api::SovereignRegion region_ = test::Region();
 };
 
+TEST_F(SupportRules, TheIdentityRulesLeaveTheSelfTestsAccountToRP707) {
+  region_.rules.access.identity = {.issuers = {{"customers", "acme:"}, {"staff", "staff:"}}, .support_issuer = "staff"};
+  const auto is_denied = [&](const std::string& user) {
+    const Json account = Created("rempart-support-probe");
+    Json request = test::RequestBy(user);
+    request["resource"]["resource"] = "serviceaccounts";
+    return !Judge(RulesOf(region_, {"operator"}), {}, Json::object(), {Gate::kIdentity, &account, nullptr, &request})
+                .empty();
+  };
+  EXPECT_FALSE(is_denied("operator"));
+  EXPECT_TRUE(is_denied("system:kube-scheduler"));
+}
+
 TEST_F(SupportRules, ApproversCreateAccountsWithinTheLongestDuration) {
   EXPECT_EQ(Approve("alice", AccountEndingIn(28'800)), "");
   EXPECT_EQ(Approve("alice", AccountEndingIn(28'801)), "RP-708");

@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <cmath>
+
 #include "tests/support/perimeter/attesting.h"
 
 namespace rempart::perimeter::statement_test {
@@ -26,6 +28,25 @@ TEST(NodeDigest, KnownAnswers) {
   NodeIdentity bare = Machine();
   bare.provider_id.clear();
   EXPECT_EQ(NodeDigest(bare).value(), "aec98f00727ae3b42494348623abcb218ea91a94d940fb6585393f204e86db76");
+}
+
+TEST(Sustainability, IsSignedOnlyIfPlausible) {
+  const auto with = [](const Sustainability& figures) {
+    HostingClaim claim = Hosted();
+    claim.sustainability = figures;
+    return MakeStatement(Machine(), claim);
+  };
+  for (const Sustainability& good : {Sustainability{1.25, 80.5, 2025}, {{}, 0, 2025}, {1, {}, 2000}})
+    EXPECT_EQ(ReadStatement(with(good).value()).value().claim.sustainability, good);
+  for (const Sustainability& bad :
+       {Sustainability{0.9, {}, 2025}, {{}, 101, 2025}, {1.2, {}, 2190}, {{}, {}, 2025}, {NAN, {}, 2025}})
+    EXPECT_FALSE(with(bad));
+}
+
+TEST(Sustainability, AnotherUseOfTheMemberLeavesTheStatementValid) {
+  for (const Json& other :
+       {Json("green"), Json{{"pue", "low"}, {"reportingYear", 2025}}, Json{{"pue", 1.2}, {"reportingYear", 1e300}}})
+    EXPECT_EQ(ReadStatement(With(Good(), "/predicate/sustainability", other).dump()).value().claim, Hosted());
 }
 
 TEST(NodeDigest, NoTwoMachinesHaveOne) {

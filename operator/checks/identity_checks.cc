@@ -1,0 +1,150 @@
+// Checks of how people log in.
+#include <algorithm>
+
+#include "operator/api/gate_object.h"
+#include "operator/api/identity.h"
+#include "operator/checks/claims.h"
+#include "operator/checks/facts/standing_access.h"
+#include "operator/rules/rule.h"
+#include "src/base/printable.h"
+
+namespace rempart::checks {
+namespace {
+
+using Identity = api::RegionRules::Identity;
+
+// Returns why a login can be avoided, whatever the issuers require.
+std::optional<Verdict> FindWayAroundLogin(const Context& in, const Identity& identity) {
+  for (const char* everybody : {"group:system:authenticated", "group:system:serviceaccounts"})
+    if (std::ranges::count(identity.except, everybody) > 0)
+      return Verdict::Violated(in.Say("Remove {} from spec.access.identity.except: it is open to every tenant.",
+                                      "Retirez {} de spec.access.identity.except : il est ouvert à tout locataire.",
+                                      everybody));
+  if (const auto people = ImpersonationOfExcepted(in.region, identity); !people.empty())
+    return Verdict::Violated(in.Say(
+        "People can impersonate an excepted service account. Move it to a namespace that they cannot edit: {}.",
+        "Des personnes peuvent emprunter un compte de service exempté. Déplacez-le dans un espace de noms qu'elles "
+        "ne peuvent pas modifier : {}.",
+        Examples(people)));
+  if (const auto users = AccessWithoutIssuer(in.region, identity, "User"); !users.empty())
+    return Verdict::Violated(
+        in.Say("Users of no issuer can still read. List components and break-glass accounts in "
+               "spec.access.identity.except, and remove the other bindings: {}.",
+               "Des utilisateurs sans émetteur peuvent encore lire. Listez les composants et les comptes de secours "
+               "dans spec.access.identity.except, et retirez les autres liaisons : {}.",
+               Examples(users)));
+  return std::nullopt;
+}
+
+// Returns the region's spec.access.identity, and the evidence that the API server enforces it.
+std::expected<std::pair<const Identity*, Evidence>, Verdict> RequireLogin(const Context& in, std::string_view clause) {
+  const auto& identity = in.rules.access.identity;
+  if (!identity || identity->enforcement != api::RegionRules::Enforcement::kEnforce)
+    return std::unexpected(in.NotConfigured(
+        clause, identity
+                    ? in.Say("spec.access.identity denies nothing yet.", "spec.access.identity ne refuse encore rien.")
+                    : in.Say("The region names no issuers: set spec.access.identity.",
+                             "La région ne désigne aucun émetteur : renseignez spec.access.identity.")));
+  if (auto way = FindWayAroundLogin(in, *identity)) return std::unexpected(*std::move(way));
+  if (const Required rbac = in.RequireRbac(); !rbac) return std::unexpected(rbac.error());
+  const Required evidence = in.RequireRules(clause);
+  if (!evidence) return std::unexpected(evidence.error());
+  // An operator that is older than the CRD ignores the field.
+  for (const char* policy : {"identity", "identitynamespaces"})
+    if (const std::string name = api::GateObjectName(in.status.name, policy); !in.facts.policies.contains(name))
+      return std::unexpected(Verdict::Violated(
+          in.Say("The admission policy {} is missing.", "La politique d'admission {} est absente.", name)));
+  if (std::ranges::count(in.status.not_probed, rules::kLoginRule) > 0)
+    return std::unexpected(Verdict::Unknown(in.Say("The self-test could not check that RP-714 denies.",
+                                                   "L'autotest n'a pas pu vérifier que RP-714 refuse.")));
+  return std::pair(&*identity, *evidence);
+}
+
+Verdict HoldsForWrites(const Context& in, const Identity& identity, Evidence evidence, std::string message) {
+  Verdict verdict = in.HoldsWhereGoverned(evidence, std::move(message));
+  verdict.LeaveOut(in.Say("Admission cannot see reads, such as Secrets and logs. Only authentication can deny them.",
+                          "L'admission ne voit pas les lectures, comme celles des Secrets et des journaux. Seule "
+                          "l'authentification peut les refuser."));
+  verdict.LeaveOut(in.Say(
+      "Cluster-scoped objects, such as ReleaseApprovals and KeyDestructions, and nodes/proxy need no such login.",
+      "Les objets hors espace de noms, comme les ReleaseApproval et les KeyDestruction, et nodes/proxy n'exigent pas "
+      "cette connexion."));
+  verdict.LeaveOut(
+      in.Say("A token that is copied from a pod lasts as long as the pod. Older tokens, and those of other namespaces, "
+             "are not limited.",
+             "Un jeton copié d'un pod dure autant que ce pod. Les jetons plus anciens, et ceux d'autres espaces de "
+             "noms, ne sont pas limités."));
+  if (!identity.except.empty())
+    verdict.LeaveOut(in.Say("These need no login: {}.", "Dispensés de connexion : {}.",
+                            Printable(Examples(identity.except, 10), 4096)));
+  return verdict;
+}
+
+}  // namespace
+
+Verdict LocalIdentity(const Context& in) {
+  const auto login = RequireLogin(in, "9.5.d");
+  if (!login) return login.error();
+  const auto& [identity, evidence] = *login;
+  Verdict verdict = HoldsForWrites(
+      in, *identity, evidence,
+      in.Say("Writes and exec need a login from a listed issuer. A requested token lasts at most {}.",
+             "Les écritures et exec exigent une connexion par un émetteur désigné. Un jeton demandé dure au plus {}.",
+             FormatDuration(identity->max_token_duration)));
+  // An issuer's groups need not have its prefix, so these may be harmless.
+  if (const auto groups = AccessWithoutIssuer(in.region, *identity, "Group"); !groups.empty())
+    verdict.LeaveOut(
+        in.Say("Groups without an issuer's prefix: {}.", "Groupes sans préfixe d'émetteur : {}.", Examples(groups)));
+  return verdict;
+}
+
+Verdict MultiFactorLogin(const Context& in) {
+  const auto login = RequireLogin(in, "9.6.f");
+  if (!login) return login.error();
+  const auto& [identity, evidence] = *login;
+  std::vector<std::string> unchecked;
+  for (const auto& issuer : identity->issuers) {
+    if (api::RequiresMfa(issuer)) continue;
+    const auto methods = issuer.require.find(api::kMethodsExtra);
+    if (methods != issuer.require.end() && std::ranges::count(methods->second, "pwd") > 0)
+      return Verdict::Violated(in.Say("A password alone meets the requirement of the issuer {}: remove pwd from it.",
+                                      "Un mot de passe suffit à l'exigence de l'émetteur {} : retirez-en pwd.",
+                                      issuer.name));
+    unchecked.push_back(issuer.name);
+  }
+  if (!unchecked.empty())
+    return Verdict::NotConfigured(
+        in.Say("MFA is at most declared for {}: their `require` names no known second factor.",
+               "La MFA est au mieux déclarée pour {} : leur `require` ne nomme aucun second facteur connu.",
+               Examples(unchecked)));
+  return HoldsForWrites(
+             in, *identity, evidence,
+             in.Say("Writes and exec need a login for which the issuer states a second factor.",
+                    "Les écritures et exec exigent une connexion dont l'émetteur atteste un second facteur."))
+      .LeaveOut(
+          in.Say("A method such as otp or hwk is taken to follow a password. Only the value mfa states that.",
+                 "Une méthode comme otp ou hwk est supposée suivre un mot de passe. Seule la valeur mfa l'affirme."));
+}
+
+Verdict SeparateIssuers(const Context& in) {
+  constexpr std::string_view kClause = "9.6.a";
+  const auto& access = in.rules.access;
+  if (!access.support || !access.identity || access.identity->support_issuer.empty())
+    return in.NotConfigured(kClause, in.Say("Set spec.access.support and spec.access.identity.supportIssuer.",
+                                            "Renseignez spec.access.support et spec.access.identity.supportIssuer."));
+  const auto login = RequireLogin(in, kClause);
+  if (!login) return login.error();
+  const auto& [identity, evidence] = *login;
+  const auto staff = std::ranges::find(identity->issuers, identity->support_issuer, &api::RegionRules::Issuer::name);
+  if (std::ranges::count(identity->issuers, "", &api::RegionRules::Issuer::url) > 0)
+    return Verdict::Unknown(in.Say("Give each issuer its url, to show that they differ.",
+                                   "Donnez son url à chaque émetteur, pour montrer qu'ils diffèrent."));
+  if (std::ranges::count(identity->issuers, staff->url, &api::RegionRules::Issuer::url) > 1)
+    return Verdict::Violated(
+        in.Say("The issuer {} has the same url as another.", "L'émetteur {} a la même url qu'un autre.", staff->name));
+  return in.HoldsWhereGoverned(
+      evidence, in.Say("Support staff log in with the issuer {}, and approvers with another.",
+                       "Le support se connecte par l'émetteur {}, et les approbateurs par un autre.", staff->name));
+}
+
+}  // namespace rempart::checks

@@ -1,0 +1,193 @@
+#include "operator/cli/identity/identity_command.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/api/identity.h"
+#include "operator/api/names.h"
+#include "operator/cli/common/field_managers.h"
+#include "operator/cli/identity/server_settings.h"
+#include "operator/cli/rules/policies_command.h"
+#include "operator/cli/rules/region_file.h"
+#include "operator/rules/judge.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+
+namespace rempart::cli {
+namespace {
+
+using Identity = api::RegionRules::Identity;
+using Action = IdentityArguments::Action;
+
+constexpr std::size_t kMaxShownLogin = 512;
+
+struct IdentityRegion {
+  api::SovereignRegion region;
+  Identity identity;
+  Json object;  // null if it is from a file
+};
+
+Result<IdentityRegion> WithIdentity(api::SovereignRegion region, Json object) {
+  if (!region.Usable()) return Fail(Error::Invalid(region.invalid));
+  const auto identity = region.rules.access.identity;
+  if (!identity)
+    return Fail(Error::Invalid(
+        fmt::format("region {} has no spec.access.identity: add its issuers first", region.meta.key.name)));
+  return IdentityRegion{std::move(region), *identity, std::move(object)};
+}
+
+Result<IdentityRegion> ReadIdentityRegion(const IdentityArguments& arguments, kube::Api* api) {
+  if (!arguments.file.empty()) {
+    auto read = LoadRegionFile(arguments.file);
+    return read ? WithIdentity(std::move(read->region), {}) : Fail(read.error());
+  }
+  const auto reply = api->Get(api::kRegions, {"", arguments.region}, {});
+  auto object = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+  const auto view = object ? kube::ParseOnThread(reply->body) : Fail(object.error());
+  auto region = view ? api::DecodeSovereignRegion(*view) : Fail(view.error());
+  return region ? WithIdentity(*std::move(region), *std::move(object)) : Fail(region.error());
+}
+
+CommandResult PrintServerSettings(const IdentityArguments& arguments, std::vector<api::RegionRules::Issuer> issuers) {
+  RequiredClaims claims;
+  for (const std::string& pair : arguments.required_claims) {
+    const std::size_t equals = pair.find('=');
+    if (equals == 0 || equals >= pair.size() - 1 ||
+        !claims.emplace(pair.substr(0, equals), pair.substr(equals + 1)).second)
+      return Unusable("--required-claim: write CLAIM=VALUE, like acr=mfa, and name each claim once");
+  }
+  if (claims.contains("amr"))
+    return Unusable("--required-claim: amr is a list, which no required claim matches: use acr");
+  if (!arguments.issuer.empty()) std::erase_if(issuers, [&](const auto& one) { return one.name != arguments.issuer; });
+  if (issuers.empty()) return Unusable("--issuer: spec.access.identity has no issuer of this name");
+  if (!arguments.provider.empty() && issuers.size() > 1)
+    return Unusable(arguments.provider + " takes one issuer: choose it with --issuer NAME");
+  const auto text = arguments.provider.empty() ? AuthenticationConfiguration(issuers, claims, !arguments.mappings_only)
+                                               : ManagedSettings(arguments.provider, issuers.front(), claims);
+  if (!text) return Unusable(text.error().message);
+  CommandResult result{*text};
+  for (const auto& issuer : issuers) {
+    if (!issuer.require.empty()) continue;
+    result.error += fmt::format("note: the ID tokens of {} must have a jti claim.\n", issuer.name);
+    if (claims.empty())
+      result.error +=
+          fmt::format("warning: nothing requires MFA of {}: add --required-claim acr=VALUE.\n", issuer.name);
+  }
+  return result;
+}
+
+std::string WhyDenied(const Identity& identity, const Json& user) {
+  const std::string name = MemberText(user, "username");
+  const auto* issuer = api::IssuerOf(identity, name);
+  if (name.starts_with(api::kServiceAccountPrefix))
+    return "the service account is impersonated, or its token is from a Secret";
+  if (issuer == nullptr) return "the name has no issuer's prefix, and is not in spec.access.identity.except";
+  const std::string extras = Printable(CompactJson(ValueAt(user, {"extra"})), kMaxShownLogin);
+  return fmt::format("the issuer {} needs {}{}, and the login's extras are {}", issuer->name,
+                     issuer->require.empty() ? "a token with a jti claim" : api::RequirementText(*issuer),
+                     issuer->url.empty() ? "" : " from " + issuer->url, extras);
+}
+
+// Evaluates the rule itself, for the user that the API server sees.
+CommandResult CheckOwnLogin(const IdentityRegion& read, kube::Api& api) {
+  const Json question = {{"apiVersion", api::kSelfSubjectReviews.ApiVersion()},
+                         {"kind", api::kSelfSubjectReviews.kind}};
+  const auto reply = api.Create(api::kSelfSubjectReviews, "", question.dump(), {});
+  const auto review = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+  if (!review) return Unusable(review.error().message);
+  const Json& user = ValueAt(*review, {"status", "userInfo"});
+  const Json request = {{"operation", "UPDATE"}, {"userInfo", user}};
+  const auto violations = rules::Judge(rules::RulesOf(read.region, {kUsualOperator}), api::Language::kEnglish,
+                                       Json::object(), {.gate = rules::Gate::kIdentity, .request = &request});
+  const std::string name = Printable(MemberText(user, "username"), kMaxShownLogin);
+  const std::string& region = read.region.meta.key.name;
+  CommandResult result;
+  if (violations.empty()) {
+    result.output = fmt::format("The identity rules of region {} admit your login as {}.\n", region, name);
+  } else {
+    result.exit_code = 1;
+    result.error = fmt::format(
+        "warning: in Enforce, you ({}) are locked out of writes and exec in the namespaces of region {}: {}. "
+        "The region itself stays editable.\n",
+        name, region, WhyDenied(read.identity, user));
+  }
+  if (read.identity.except.empty())
+    result.error += "warning: spec.access.identity.except has no break-glass account for an outage of the issuers.\n";
+  return result;
+}
+
+CommandResult EnforceIdentity(const IdentityArguments& arguments, const IdentityRegion& read, kube::Api& api) {
+  CommandResult result = CheckOwnLogin(read, api);
+  if (result.exit_code == 2) return result;
+  const auto refuse = [&](const std::string& why) {
+    return CommandResult{result.output, result.error + "The region is unchanged. " + why, 1};
+  };
+  if (result.exit_code == 1 && !arguments.yes) return refuse("Log in as it requires, or confirm with --yes.\n");
+  Json patch = {{"spec", {{"access", {{"identity", {{"enforcement", "Enforce"}}}}}}}};
+  const auto conflict = FindGitConflict(read.object, patch);
+  if (conflict && conflict->syncs) return refuse(conflict->message);
+  // Only the spec that was checked.
+  const kube::Meta& meta = read.region.meta;
+  patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", meta.generation}},
+                       {{"op", "add"}, {"path", "/spec/access/identity/enforcement"}, {"value", "Enforce"}}});
+  const auto reply =
+      api.Patch(api::kRegions, meta.key, kube::PatchType::kJson, patch.dump(), false, {}, {}, kPluginManagerQuery);
+  if (!reply) return Unusable(reply.error().message);
+  result.exit_code = 0;
+  result.output +=
+      "Set spec.access.identity.enforcement to Enforce. It takes effect once the operator has reconciled it.\n";
+  ReportGitConflict(conflict, result);
+  return result;
+}
+
+}  // namespace
+
+CLI::App* AddIdentityCommand(CLI::App& app, IdentityArguments& arguments) {
+  auto* identity = app.add_subcommand("identity", "Require logins from a region's own identity providers");
+  identity->require_subcommand(1);
+  identity->footer(
+      "  kubectl rempart identity config france > authentication.yaml\n"
+      "  kubectl rempart identity config france --provider scaleway --required-claim acr=mfa\n"
+      "  kubectl rempart identity check france\n"
+      "  kubectl rempart identity enforce france\n"
+      "\n"
+      "Exit status: 0 on success, 1 if your login would be denied, 2 on an error.");
+  const auto add = [&](const char* name, const char* purpose, Action action) {
+    auto* command = identity->add_subcommand(name, purpose);
+    command->callback([&arguments, action] { arguments.action = action; });
+    command->add_option("REGION", arguments.region, "The SovereignRegion")->required(action == Action::kEnforce);
+    if (action != Action::kEnforce)
+      command->add_option("-f,--filename", arguments.file,
+                          "Read the SovereignRegion from this file instead of the cluster");
+    return command;
+  };
+  auto* config = add("config", "Print the API server's AuthenticationConfiguration, or a provider's OIDC settings",
+                     Action::kConfig);
+  config->add_option("--provider", arguments.provider, "ovhcloud, scaleway or eks")
+      ->check(CLI::IsMember({"ovhcloud", "scaleway", "eks"}));
+  config->add_option("--issuer", arguments.issuer, "Print only this issuer");
+  config->add_option("--required-claim", arguments.required_claims, "CLAIM=VALUE that each token must have; repeatable")
+      ->allow_extra_args(false);
+  config->add_flag("--mappings-only", arguments.mappings_only,
+                   "Pass the claims to admission, but reject no login that lacks MFA");
+  add("check", "Say whether the identity rules admit your login", Action::kCheck);
+  add("enforce", "Switch the identity rules to Enforce, unless that would lock you out", Action::kEnforce)
+      ->add_flag("-y,--yes", arguments.yes, "Switch even if your own login would be denied");
+  return identity;
+}
+
+CommandResult RunIdentity(const IdentityArguments& arguments, const std::function<Result<kube::Api*>()>& connect) {
+  if (arguments.region.empty() == arguments.file.empty()) return Unusable("give either REGION or -f FILE");
+  const bool is_offline = arguments.action == Action::kConfig && !arguments.file.empty();
+  const auto api = is_offline ? Result<kube::Api*>(nullptr) : connect();
+  const auto read = api ? ReadIdentityRegion(arguments, *api) : Fail(api.error());
+  if (!read) return Unusable(read.error().message);
+  if (arguments.action == Action::kConfig) return PrintServerSettings(arguments, read->identity.issuers);
+  return arguments.action == Action::kCheck ? CheckOwnLogin(*read, **api) : EnforceIdentity(arguments, *read, **api);
+}
+
+}  // namespace rempart::cli

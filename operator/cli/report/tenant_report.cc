@@ -1,0 +1,147 @@
+#include "operator/cli/report/tenant_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "operator/api/names.h"
+#include "operator/api/support_access.h"
+#include "operator/checks/context.h"
+#include "operator/cli/report/region_access.h"
+#include "operator/cli/report/tables.h"
+#include "operator/cli/status/status.h"
+
+namespace rempart::cli {
+namespace {
+
+template <class T>
+std::vector<const T*> PointersTo(const std::vector<T>& all) {
+  std::vector<const T*> pointers;
+  pointers.reserve(all.size());
+  for (const T& one : all) pointers.push_back(&one);
+  return pointers;
+}
+
+// If several regions select the namespace, the oldest governs it.
+std::optional<checks::RegionView> GoverningRegion(const checks::Facts& facts, const ReportSettings& settings) {
+  std::optional<checks::RegionView> oldest;
+  const auto age = [](const checks::RegionView& one) {
+    return std::tie(one.spec.meta.created, one.spec.meta.key.name);
+  };
+  for (const Json& object : facts.regions) {
+    checks::RegionView region = checks::ViewRegion(object, facts);
+    if (region.governed.empty() || (oldest && age(*oldest) < age(region))) continue;
+    region.status = ReadStatus(object, settings.rules);  // with the rules' sentences
+    oldest = std::move(region);
+  }
+  return oldest;
+}
+
+void WriteTenantsRegion(const checks::Context& in, ReportPage& page) {
+  page.Facts({{page.Say("Region", "Région"), in.status.name},
+              {page.Say("Country", "Pays"), in.status.country},
+              {"Mode", in.status.enforcement},
+              {page.Say("Last passed self-test", "Dernier autotest réussi"),
+               in.status.last_held.empty() ? page.Say("never", "jamais") : in.status.last_held}});
+  if (const auto alive = in.RequireOperator(); !alive) return page.Text(alive.error().message());
+  if (!in.status.IsReady())
+    return page.Text(page.Say("The region needs attention.", "La région demande de l'attention."));
+  if (!in.region.KnowsPlacement() || in.region.pods_on_unknown_nodes > 0) return;
+  const bool is_inside = in.region.pods_outside == 0;
+  page.Verdict(is_inside,
+               is_inside ? page.Say("No pod of the namespace runs outside the region.",
+                                    "Aucun pod de l'espace de noms ne tourne hors de la région.")
+                         : page.Say("Pods of the namespace run outside the region.",
+                                    "Des pods de l'espace de noms tournent hors de la région."),
+               "");
+}
+
+// Returns the names of the nodes.
+std::set<std::string> WriteTenantsPods(const std::string& ns, const checks::Facts& facts, ReportPage& page) {
+  std::set<std::string> names;
+  const auto pods = facts.pods.find(ns);
+  if (pods == facts.pods.end()) return names;
+  std::vector<Row> rows;
+  const std::string unknown = page.Say("unknown", "inconnue");
+  for (const auto& [name, count] : pods->second) {
+    const auto node = std::ranges::find(facts.nodes, name, &checks::NodeFacts::name);
+    rows.push_back({name, std::to_string(count), unknown, unknown});
+    names.insert(name);
+    if (node == facts.nodes.end()) continue;
+    rows.back()[2] = node->zone;
+    rows.back()[3] = node->region.empty() ? page.Say("none", "aucune") : node->region;
+  }
+  page.Section(page.Say("What runs where", "Ce qui tourne, et où"));
+  page.Table({page.Say("Node", "Nœud"), "Pods", "Zone", page.Say("Region", "Région")}, rows);
+  return names;
+}
+
+// The region's status names only the first objects of each rule, as "Pod acme/web".
+void WriteTenantsViolations(const std::string& ns, const checks::Context& in, ReportPage& page) {
+  page.Section(page.Say("Violations", "Infractions"));
+  std::vector<Row> rows;
+  bool is_complete = in.RequireOperator() && in.RequireAudit();
+  std::uint64_t counted = 0;
+  for (const RegionStatus::RuleCount& one : in.status.by_rule) {
+    counted += one.count;
+    is_complete = is_complete && one.objects_in_all.value_or(one.count) <= one.objects.size();
+    for (const std::string& object : one.objects)
+      if (object.substr(object.find(' ') + 1).starts_with(ns + "/")) rows.push_back({one.rule, one.sentence, object});
+  }
+  if (!rows.empty())
+    page.Table(
+        {page.Say("Rule", "Règle"), page.Say("What is wrong", "Ce qui ne va pas"), page.Say("Found in", "Trouvé dans")},
+        rows);
+  if (!is_complete || counted < in.status.violations.value_or(0))
+    page.Text(page.Say("This list may be incomplete. “kubectl rempart check” evaluates exported objects.",
+                       "Cette liste peut être incomplète. « kubectl rempart check » évalue des objets exportés."));
+  else if (rows.empty())
+    page.Text(page.Say("The audit of {} found none.", "L'audit du {} n'en a trouvé aucune.", in.status.audited_at));
+  page.Note(page.Say(
+      "PersistentVolumes and StorageClasses belong to no namespace, and are not in this list.",
+      "Les PersistentVolume et les StorageClass n'ont pas d'espace de noms, et ne sont pas dans cette liste."));
+}
+
+}  // namespace
+
+std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, const ReportSettings& settings) {
+  ReportPage page(settings.language);
+  page.Begin(page.Say("Namespace {}: report", "Espace de noms {} : rapport", ns));
+  page.Facts({{page.Say("As of", "État au"), FormatTime(settings.now)},
+              {page.Say("Created by", "Établi par"), settings.tool_version}});
+  page.Note(
+      page.Say("This report is not a certification. It is unsigned, and shows what the cluster's API server says "
+               "about this namespace. Times are in UTC.",
+               "Ce rapport n'est pas une certification. Il n'est pas signé, et montre ce que dit le serveur d'API "
+               "du cluster sur cet espace de noms. Les heures sont en UTC."));
+  const auto region = GoverningRegion(facts, settings);
+  if (region) {
+    const checks::Context in(*region, settings.language, settings.now);
+    WriteTenantsRegion(in, page);
+    WriteTenantsViolations(ns, in, page);
+  } else if (facts.WasRead(api::kRegions)) {
+    page.Verdict(false, page.Say("No region governs the namespace.", "Aucune région ne gouverne l'espace de noms."),
+                 "");
+  }
+  const std::set<std::string> nodes = WriteTenantsPods(ns, facts, page);
+  if (region && !region->spec.attestation.authorities.empty())
+    WriteSustainability(facts.sites, nodes, settings.now, page);
+  WriteWorkloads(PointersTo(facts.workloads), page);
+  WriteKeys(PointersTo(facts.keys), page);
+  WriteDestructions(PointersTo(facts.destructions), page);
+  if (facts.WasRead(api::kSupportAccesses)) {
+    page.Section(page.Say("Support access", "Accès du support"));
+    WriteSupportRequests(PointersTo(facts.support), settings.now, page);
+  }
+  if (const auto errors = UnreadErrors(facts); !errors.empty()) {
+    page.Chapter(page.Say("Not in this report", "Absent de ce rapport"));
+    page.Text(page.Say("An admin of the region can run the same command with more RBAC permissions.",
+                       "Un administrateur de la région peut lancer la même commande avec plus de permissions RBAC."));
+    page.List(errors);
+  }
+  return page.Take();
+}
+
+}  // namespace rempart::cli

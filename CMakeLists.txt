@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(rempart VERSION 0.1.0 LANGUAGES CXX)
+project(rempart VERSION 0.1.0 LANGUAGES CXX)  # hack/release --set-version copies it to the chart and the manual
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -9,12 +9,14 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 include(GNUInstallDirs)
 include(cmake/embed.cmake)
+include(cmake/standalone.cmake)
 include(cmake/targets.cmake)
 
 option(REMPART_TESTS "build the test programs" ON)
 option(REMPART_UNITY "compile the sources of a folder together: a first build is faster, one after a small change slower" ON)
 option(REMPART_FUZZ "build the fuzz targets (preset fuzz: clang's libFuzzer)" OFF)
 set(REMPART_SANITIZE "" CACHE STRING "value for -fsanitize=, empty for none")
+set(REMPART_STATIC_LIBRARIES "" CACHE PATH "static libraries for the target standalone (hack/build sets it)")
 set(REMPART_COMMIT "unknown" CACHE STRING "commit that --version names (hack/build and the Dockerfile set it)")
 
 find_program(CCACHE ccache)
@@ -25,12 +27,17 @@ if(CCACHE)
                                   CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
 endif()
 find_program(MOLD mold)
-if(MOLD AND NOT REMPART_SANITIZE)
+if(MOLD AND NOT REMPART_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_link_options(-fuse-ld=mold)
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
-                    -fstack-protector-strong -fstack-clash-protection -fcf-protection)
+                    -fstack-protector-strong -fstack-clash-protection)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_compile_options(-fcf-protection)
+elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+  add_compile_options(-mbranch-protection=standard -Wno-psabi)  # its notes are about code from GCC 9 and older
+endif()
 # GCC spends much time collecting garbage. hack/build allows 2 GiB for each compiler.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=800000>)
 # Position-independent, full RELRO, no executable stack: what distributions harden their services with.
@@ -41,9 +48,13 @@ add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
   add_compile_definitions($<$<NOT:$<BOOL:${REMPART_SANITIZE}>>:_FORTIFY_SOURCE=2>)
 endif()
-if(NOT REMPART_TESTS AND NOT REMPART_FUZZ)
+if(CMAKE_CROSSCOMPILING OR (NOT REMPART_TESTS AND NOT REMPART_FUZZ))
   # A package's build ID is a hash that covers the debug info, which must therefore not have the checkout's path.
   add_compile_options(-fdebug-prefix-map=${CMAKE_SOURCE_DIR}=/usr/src/rempart)
+endif()
+if(CMAKE_SYSROOT)
+  add_compile_options(-ffile-prefix-map=${CMAKE_SYSROOT}=)
+  set(CMAKE_SKIP_RPATH ON)
 endif()
 if(REMPART_SANITIZE)
   add_compile_options(-fsanitize=${REMPART_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)

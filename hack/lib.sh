@@ -201,6 +201,29 @@ NODE_TOOLS='kubernetes-node=1.34.3 coredns=1.8.4'
 NETWORK_POLICIES_MODULE=$ROOT/tests/e2e/network-policies
 node_tools_dir() { say "$CACHE/conda/node-tools-$(cat - "$NETWORK_POLICIES_MODULE/go.mod" <<<"$NODE_TOOLS" | cksum | cut -d' ' -f1)"; }
 
+# Likewise `hack/bootstrap actionlint`, which checks .github/workflows.
+ACTIONLINT_VERSION=1.7.12
+actionlint_dir() { say "$CACHE/conda/actionlint-$ACTIONLINT_VERSION"; }
+
+# libraries_dir: where hack/package.d/libraries.sh keeps its work. The name changes when this machine's libraries do, so that a
+# security update reaches the next release.
+libraries_dir() {
+  local hash
+  # shellcheck disable=SC2016  # dpkg's variables
+  hash=$({ library_packages | xargs dpkg-query -W -f '${Package} ${Version}\n' 2>/dev/null || true; } | cksum)
+  say "$CACHE/libraries/${hash%% *}"
+}
+library_packages() {
+  awk '$1 == "cpp" && $2 ~ /^lib|-dev$/ && $2 !~ /clang/ {print $2}' "$ROOT/hack/packages"
+  printf '%s\n' libc6-dev libstdc++-12-dev libsofthsm2 tzdata ca-certificates base-files
+}
+# static_dir ARCH: the static libraries that Debian lacks. sysroot_dir: Debian's libraries for arm64.
+static_dir() { say "$(libraries_dir)/static-$1"; }
+sysroot_dir() { say "$(libraries_dir)/sysroot-arm64"; }
+
+# project_version: the one place where it is written is CMakeLists.txt
+project_version() { sed -nE 's/^project\(rempart VERSION ([0-9.]+).*/\1/p' "$ROOT/CMakeLists.txt"; }
+
 # flux_dir: where flux-sync is, which applies a folder with Flux's own libraries
 FLUX_MODULE=$ROOT/tests/integration/flux-sync
 flux_dir() { say "$CACHE/tools/flux-$(cat "$FLUX_MODULE"/{go.mod,main.go} | cksum | cut -d' ' -f1)"; }
@@ -220,8 +243,8 @@ our_git() { git -c safe.directory="$ROOT" -C "$ROOT" "$@"; }
 build_dir() {
   case $1 in
     dev) say "$ROOT/build" ;;
-    release | asan | tsan | fuzz) say "$ROOT/build/$1" ;;
-    *) die "there is no preset '$1' (dev release asan tsan fuzz)" ;;
+    release | arm64 | asan | tsan | fuzz) say "$ROOT/build/$1" ;;
+    *) die "there is no preset '$1' (dev release arm64 asan tsan fuzz)" ;;
   esac
 }
 

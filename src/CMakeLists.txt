@@ -31,3 +31,4 @@ rempart_library(rempart_kube_runtime src/kube/runtime rempart_kube)
 rempart_library(rempart_daemon src/daemon rempart_kube rempart_http_server CLI11::CLI11)
 set_property(SOURCE daemon/version.cc APPEND PROPERTY COMPILE_DEFINITIONS
              REMPART_VERSION="${PROJECT_VERSION}" REMPART_COMMIT="${REMPART_COMMIT}")
+rempart_library(rempart_standalone src/standalone rempart_base OpenSSL::Crypto)

@@ -25,7 +25,8 @@ foreach(pair rempart-operator=operator rempart-keys=keys rempart-airlock=airlock
   list(GET pair 1 component)
   install(TARGETS ${program} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${component})
   install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${DOC}/${program} RENAME copyright COMPONENT ${component})
-  written_by(${program} ${program}.1 /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/hack/package.d/man.py $<TARGET_FILE:${program}>)
+  written_by(${program} ${program}.1 /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/hack/package.d/man.py ${CMAKE_CROSSCOMPILING_EMULATOR}
+             $<TARGET_FILE:${program}>)
   install(FILES ${generated}/${program}.1 DESTINATION ${MAN} COMPONENT ${component})
 endforeach()
 set(completion_bash ${CMAKE_INSTALL_DATADIR}/bash-completion/completions kubectl-rempart)
@@ -34,7 +35,7 @@ set(completion_fish ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d kubectl-r
 foreach(shell bash zsh fish)
   list(GET completion_${shell} 0 folder)
   list(GET completion_${shell} 1 name)
-  written_by(kubectl-rempart completion.${shell} $<TARGET_FILE:kubectl-rempart> completion ${shell})
+  written_by(kubectl-rempart completion.${shell} ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:kubectl-rempart> completion ${shell})
   install(FILES ${generated}/completion.${shell} DESTINATION ${folder} RENAME ${name} COMPONENT plugin)
 endforeach()
 add_custom_target(install_files DEPENDS ${made})

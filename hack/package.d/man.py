@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints a program's manual page (man 7), made of what its --help says, its subcommands' too.
 
-Usage: man.py PROGRAM
+Usage: man.py [EMULATOR...] PROGRAM
 """
 import re
 import subprocess
@@ -11,10 +11,11 @@ from pathlib import Path
 
 ITEM = re.compile(r"^  (?P<term>\S.*?)(?: {2,}(?P<text>\S.*))?$")
 SUBCOMMAND = re.compile(r"^  [a-z][a-z-]+ {2,}\S")
+EMULATOR = sys.argv[1:-1]
 
 
 def help_of(program: str, words: list[str]) -> list[str]:
-    run = subprocess.run([program, *words, "--help"], capture_output=True, text=True, check=True, timeout=60)
+    run = subprocess.run([*EMULATOR, program, *words, "--help"], capture_output=True, text=True, check=True, timeout=60)
     return run.stdout.strip("\n").split("\n")
 
 
@@ -66,9 +67,9 @@ def sections(program: str, words: list[str]) -> list[str]:
 
 
 def main() -> int:
-    program = sys.argv[1]
+    program = sys.argv[-1]
     name = Path(program).name
-    version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True, timeout=60).stdout.split()[1]
+    version = subprocess.run([*EMULATOR, program, "--version"], capture_output=True, text=True, check=True, timeout=60).stdout.split()[1]
     lines = help_of(program, [])
     summary = next(line for line in lines if line and not line.startswith(("Usage:", " ")))
     print(f'.TH {name.upper()} 1 "" "Rempart {version}" "User Commands"')

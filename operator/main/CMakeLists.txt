@@ -16,3 +16,10 @@ rempart_library(rempart_main_plugin operator/main/plugin rempart_cli_access remp
                 rempart_cli_init rempart_cli_nodes rempart_cli_release rempart_cli_report rempart_cli_support rempart_cli_verify rempart_main_registry
                 CLI11::CLI11)
 rempart_program(kubectl-rempart operator/main/plugin/kubectl_rempart_main.cc rempart_main_plugin)
+if(REMPART_STATIC_LIBRARIES)
+  standalone_program(standalone kubectl-rempart)
+endif()
+if(CMAKE_CROSSCOMPILING OR NOT REMPART_TESTS)
+  # So that the standalone plugin's linker drops the maintenance windows. The plugin never calls them, and they need cctz.
+  target_compile_options(rempart_airlock_rollout PRIVATE -ffunction-sections)
+endif()

@@ -1,0 +1,22 @@
+# Cross-compiles for arm64 on Debian 12. hack/build sets REMPART_SYSROOT to the libraries that `hack/bootstrap arm64` unpacks.
+set(CMAKE_SYSTEM_NAME Linux)
+set(CMAKE_SYSTEM_PROCESSOR aarch64)
+set(REMPART_SYSROOT $ENV{REMPART_SYSROOT} CACHE PATH "Debian's libraries for arm64")
+if(NOT REMPART_SYSROOT)
+  message(FATAL_ERROR "REMPART_SYSROOT is not set: use hack/build --preset arm64")
+endif()
+set(CMAKE_TRY_COMPILE_PLATFORM_VARIABLES REMPART_SYSROOT)
+set(CMAKE_SYSROOT ${REMPART_SYSROOT})
+set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
+set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -L ${CMAKE_SYSROOT})
+# The cross compiler has a glibc and a libstdc++ of its own, which get no security updates.
+set(libraries ${CMAKE_SYSROOT}/usr/lib)
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-B${libraries}/aarch64-linux-gnu -L${libraries}/aarch64-linux-gnu -L${libraries}/gcc/aarch64-linux-gnu/12")
+
+set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
+set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
+set(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)
+set(CMAKE_FIND_ROOT_PATH_MODE_PACKAGE ONLY)
+set(ENV{PKG_CONFIG_SYSROOT_DIR} ${CMAKE_SYSROOT})
+set(ENV{PKG_CONFIG_LIBDIR} ${CMAKE_SYSROOT}/usr/lib/aarch64-linux-gnu/pkgconfig:${CMAKE_SYSROOT}/usr/share/pkgconfig)

@@ -3,7 +3,8 @@
 
 Entry point, user, ports and labels are those of the Dockerfile's last stage. All times are SOURCE_DATE_EPOCH.
 
-Usage: image.py --root FOLDER --dockerfile FILE --version V --commit C --name NAME --out PATH      writes PATH.tar and PATH.spdx.json
+Usage: image.py --root FOLDER --dockerfile FILE --version V --commit C --name NAME [--architecture A] --out PATH
+       writes PATH.tar and PATH.spdx.json
 """
 import argparse
 import gzip
@@ -91,14 +92,14 @@ def text(value: Json) -> bytes:
     return json.dumps(value, separators=(",", ":"), sort_keys=True).encode()
 
 
-def pack(root: Path, config: Json, name: str, when: int, compression: int = 9) -> Archive:
+def pack(root: Path, config: Json, name: str, when: int, compression: int = 9, architecture: str = "") -> Archive:
     archive = Archive(when)
     content = layer(root, when)
     packed = archive.blob(gzip.compress(content, compression, mtime=0), "application/vnd.oci.image.layer.v1.tar+gzip")
     created = datetime.fromtimestamp(when, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     image = {
         "created": created,
-        "architecture": ARCHITECTURES[os.uname().machine],
+        "architecture": architecture or ARCHITECTURES[os.uname().machine],
         "os": "linux",
         "config": config,
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(content).hexdigest()}"]},
@@ -128,21 +129,27 @@ def parts(root: Path, name: str, version: str, commit: str, when: int) -> Json:
     data = [one for one in present if one["Architecture"] == "all"]
     libraries = [one for one in present if one not in data]
     compiled = [installed(package) for package in COMPILED_IN]
+    return sbom({"DYNAMIC_LINK": libraries, "STATIC_LINK": compiled, "CONTAINS": data}, name, version, commit, when)
+
+
+def sbom(related: dict[str, list[dict[str, str]]], name: str, version: str, commit: str, when: int) -> Json:
+    """An SPDX document of Rempart and these Debian packages, by their relation to it."""
     first = {
         "SPDXID": "SPDXRef-rempart", "name": "rempart", "versionInfo": version, "downloadLocation": "NOASSERTION",
         "filesAnalyzed": False, "licenseDeclared": "Apache-2.0", "licenseConcluded": "Apache-2.0", "copyrightText": "NOASSERTION",
     }  # fmt: skip
     packages, relations = [first], [("SPDXRef-DOCUMENT", "DESCRIBES", "SPDXRef-rempart")]
-    for relation, found in (("DYNAMIC_LINK", libraries), ("STATIC_LINK", compiled), ("CONTAINS", data)):
+    for relation, found in related.items():
         for one in found:
             spdx = "SPDXRef-" + re.sub(r"[^A-Za-z0-9.-]", "-", one["Package"])
+            upstream = "&upstream=" + one["Source"].split()[0] if "Source" in one else ""  # Debian's advisories name the source package
             packages.append({
                 "SPDXID": spdx, "name": one["Package"], "versionInfo": one["Version"], "downloadLocation": "NOASSERTION",
                 "filesAnalyzed": False, "licenseDeclared": "NOASSERTION", "licenseConcluded": "NOASSERTION", "copyrightText": "NOASSERTION",
                 "externalRefs": [{
                     "referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
                     "referenceLocator": f"pkg:deb/debian/{one['Package'].replace('+', '%2B')}@{one['Version'].replace('+', '%2B')}"
-                                        f"?arch={one['Architecture']}&distro=debian-12",
+                                        f"?arch={one['Architecture']}&distro=debian-12{upstream}",
                 }],
             })  # fmt: skip
             relations.append(("SPDXRef-rempart", relation, spdx))
@@ -167,12 +174,13 @@ def main() -> int:
     parser = argparse.ArgumentParser()
     for flag in ("--root", "--dockerfile", "--version", "--commit", "--name", "--out"):
         parser.add_argument(flag, required=True)
+    parser.add_argument("--architecture", default="")
     given = parser.parse_args()
     when = int(os.environ["SOURCE_DATE_EPOCH"])
     root = Path(given.root)
     config = last_stage(Path(given.dockerfile).read_text(), {"VERSION": given.version, "COMMIT": given.commit})
-    pack(root, config, given.name, when).write(Path(f"{given.out}.tar"))
-    listed = parts(root, given.name, given.version, given.commit, when)
+    pack(root, config, given.name, when, architecture=given.architecture).write(Path(f"{given.out}.tar"))
+    listed = parts(root, f"{given.name}-{given.architecture}".rstrip("-"), given.version, given.commit, when)
     Path(f"{given.out}.spdx.json").write_text(json.dumps(listed, indent=1) + "\n")
     return 0
 

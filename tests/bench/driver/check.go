@@ -488,7 +488,7 @@ func (r *CheckResult) Table(out io.Writer, n int) {
 		}
 	}
 	if best != "" && walls["rempart"] > 0 && cpus["rempart"] > 0 {
-		fmt.Fprintf(out, "\nThe best of the others, %s, takes %.1f times as long (aim: 10), and %.1f times the CPU\n", best, walls[best]/walls["rempart"], cpus[best]/cpus["rempart"])
+		fmt.Fprintf(out, "\nThe best of the others, %s, takes %.1f times as long (aim: 20), and %.1f times the CPU\n", best, walls[best]/walls["rempart"], cpus[best]/cpus["rempart"])
 	}
 	for _, text := range r.Differ {
 		fmt.Fprintln(out, "Disagreement: "+text)

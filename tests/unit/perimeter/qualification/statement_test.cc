@@ -192,7 +192,7 @@ TEST(Statement, OddJsonIsRefused) {
 }
 
 TEST(Statement, IsMadeOnlyOfWhatCanBeRead) {
-  const auto refusal = [](HostingClaim claim) {
+  const auto refusal = [](const HostingClaim& claim) {
     const auto made = MakeStatement(Machine(), claim);
     return made ? std::string() : made.error().message;
   };

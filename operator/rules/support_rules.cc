@@ -6,6 +6,7 @@
 
 #include <chrono>
 
+#include "operator/api/identity.h"
 #include "operator/api/support_access.h"
 #include "operator/rules/table.h"
 
@@ -143,7 +144,7 @@ void AddTokenRules(const api::RegionRules::Support& support, const SupportReques
 Bool IsSupportExec(const api::SovereignRegion& region) {
   if (!region.rules.access.support) return Truth(false);
   const Item user = Request()["userInfo"];
-  const Text own_accounts = Literal("system:serviceaccount:") + Request()["namespace"].AsText() +
+  const Text own_accounts = Literal(api::kServiceAccountPrefix) + Request()["namespace"].AsText() +
                             Literal(fmt::format(":{}", api::kSupportAccountPrefix));
   return Request()["subResource"].AsText() == "exec" && StartsWith(user["username"].AsText(), own_accounts) &&
          HasTokenId();

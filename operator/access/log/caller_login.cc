@@ -20,13 +20,12 @@ bool MeetsRequirements(const AuditEvent& event, const api::RegionRules::Issuer& 
   const Login& login = event.login;
   if (!issuer.url.empty() && !login.issuer.empty() && login.issuer != issuer.url) return false;
   if (issuer.require.empty()) return CredentialKind(event) == "token";
-  return CredentialKind(event) != "certificate" && std::ranges::all_of(issuer.require, [&](const auto& required) {
-           const auto is_listed = [&](std::string_view value) {
-             return std::ranges::count(required.second, value) > 0;
-           };
-           if (required.first == api::kMethodsExtra) return AnyMethod(login, is_listed);
-           return required.first != api::kLevelExtra || is_listed(login.level);
-         });
+  const auto is_met = [&](const auto& required) {
+    const auto is_listed = [&](std::string_view value) { return std::ranges::count(required.second, value) > 0; };
+    if (required.first == api::kMethodsExtra) return AnyMethod(login, is_listed);
+    return required.first != api::kLevelExtra || is_listed(login.level);
+  };
+  return CredentialKind(event) != "certificate" && std::ranges::all_of(issuer.require, is_met);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "operator/api/identity.h"
 #include "operator/api/support_access.h"
 #include "operator/checks/facts/subject_login.h"
 #include "src/base/printable.h"
@@ -28,7 +29,7 @@ bool IsEverybody(const access::RbacSubject& subject) {
 
 // Returns the service account that a subject names. The group of a namespace includes its default account.
 kube::ObjectKey AccountOf(const access::RbacSubject& subject) {
-  constexpr std::string_view kGroup = "system:serviceaccounts:", kUser = "system:serviceaccount:";
+  constexpr std::string_view kGroup = "system:serviceaccounts:", kUser = api::kServiceAccountPrefix;
   if (subject.kind == "ServiceAccount") return {subject.ns, subject.name};
   if (subject.kind == "Group" && subject.name.starts_with(kGroup))
     return {subject.name.substr(kGroup.size()), "default"};
@@ -42,6 +43,10 @@ bool IsTenantWithWideAccess(const access::Grant& grant, const access::RbacSubjec
   return !region.governed.contains(grant.binding.ns) && region.governed.contains(AccountOf(subject).ns);
 }
 
+std::string AccessEntry(const access::Grant& grant, const access::RbacSubject& subject) {
+  return fmt::format("{} ({})", SubjectText(subject), BindingText(grant.binding));
+}
+
 std::vector<std::string> FindAccess(
     const RegionView& region, const std::function<bool(const access::Grant&, const access::RbacSubject&)>& matches) {
   std::vector<std::string> found;
@@ -51,7 +56,7 @@ std::vector<std::string> FindAccess(
     if (IsKeyServiceProxy(grant, region)) continue;
     for (const access::RbacSubject& subject : grant.binding.subjects)
       if (matches(grant, subject) && !IsSupportGrant(grant, subject, region))
-        found.push_back(fmt::format("{} ({})", SubjectText(subject), BindingText(grant.binding)));
+        found.push_back(AccessEntry(grant, subject));
   }
   return found;
 }
@@ -143,8 +148,7 @@ std::vector<std::string> ImpersonationOfExcepted(const RegionView& region, const
     };
     if (allowed == all.end() || std::ranges::none_of(accounts, is_reached)) continue;
     for (const access::RbacSubject& subject : grant.binding.subjects)
-      if (LoginOf(subject, identity).kind >= SubjectLogin::Kind::kIssuer)
-        found.push_back(fmt::format("{} ({})", SubjectText(subject), BindingText(grant.binding)));
+      if (LoginOf(subject, identity).kind >= SubjectLogin::Kind::kIssuer) found.push_back(AccessEntry(grant, subject));
   }
   return found;
 }

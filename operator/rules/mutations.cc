@@ -1,0 +1,173 @@
+// A region's MutatingAdmissionPolicies. Declared in policies.h.
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+
+#include "operator/api/gate_object.h"
+#include "operator/api/node_marks.h"
+#include "operator/rules/cel.h"
+#include "operator/rules/policy_parts.h"
+#include "operator/rules/table.h"
+
+namespace rempart::rules {
+namespace {
+
+// A policy that changes what is written of a resource, and its binding, which `binding_spec` narrows.
+Policy Mutation(const api::SovereignRegion& region, const std::string& name, std::string_view resource,
+                const Json& operations, const std::string& expression, Json binding_spec, std::string_view group = "") {
+  const Json policy = {
+      {"failurePolicy", "Ignore"},
+      {"reinvocationPolicy", "Never"},
+      {"matchConstraints",
+       {{"resourceRules", Json::array({{{"apiGroups", Json::array({group})},
+                                        {"apiVersions", Json::array({"v1"})},
+                                        {"operations", operations},
+                                        {"resources", Json::array({resource})}}})}}},
+      {"mutations", Json::array({{{"patchType", "JSONPatch"}, {"jsonPatch", {{"expression", expression}}}}})}};
+  binding_spec["policyName"] = name;
+  const auto object = [&](const kube::Resource& of, const Json& spec) {
+    return Json{{"apiVersion", of.ApiVersion()},
+                {"kind", of.kind},
+                {"metadata", RegionObjectMetadata(name, region)},
+                {"spec", spec}};
+  };
+  return {name, object(api::kMutatingPolicies, policy), object(api::kMutatingPolicyBindings, binding_spec)};
+}
+
+// Whether the request is of somebody whom the list names: CEL.
+std::string CelIsOneOf(const std::vector<std::string>& people) {
+  constexpr std::string_view kGroup = "group:", kUser = "user:";
+  std::string groups, users;
+  for (const std::string_view one : people) {
+    const bool group = one.starts_with(kGroup);
+    std::string& list = group ? groups : users;
+    list += (list.empty() ? "" : ", ") + CelText(one.substr(group ? kGroup.size() : kUser.size()));
+  }
+  return fmt::format(
+      "(request.userInfo.username in [{}] || "
+      "(has(request.userInfo.groups) && request.userInfo.groups.exists(group, group in [{}])))",
+      users, groups);
+}
+
+}  // namespace
+
+std::optional<Policy> MutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
+  if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || !NeedsSelector(region, context.rules))
+    return std::nullopt;
+  const std::string name = api::GateObjectName(region.meta.key.name, "placement");
+  const std::string label = CelText(api::kNodeRegionLabel), value = CelText(region.meta.key.name);
+  // Not the mirror of a static pod: it runs as its file says. One expression, since a match condition
+  // costs another conversion of the object, and spares none where it is true (docs/architecture.md). A label whose key
+  // has a slash is ~1 in a JSON pointer (RFC 6901), which jsonpatch.escapeKey writes.
+  const std::string expression = fmt::format(
+      "has(object.metadata.annotations) && \"kubernetes.io/config.mirror\" in object.metadata.annotations ? [] : "
+      "!has(object.spec.nodeSelector) ? "
+      "[JSONPatch{{op: \"add\", path: \"/spec/nodeSelector\", value: {{{0}: {1}}}}}] : "
+      "{0} in object.spec.nodeSelector ? [] : "
+      "[JSONPatch{{op: \"add\", path: \"/spec/nodeSelector/\" + jsonpatch.escapeKey({0}), value: {1}}}]",
+      label, value);
+  Policy policy =
+      Mutation(region, name, "pods", {"CREATE"}, expression,
+               {{"matchResources",
+                 {{"namespaceSelector", NamespaceSelectorOf(region, context)}, {"objectSelector", OfNoWorkload()}}}});
+  ExceptNamespacesWith(kAddSelectorLabel, policy);
+  return policy;
+}
+
+std::optional<Policy> DaemonSetMutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
+  if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || !NeedsSelector(region, context.rules))
+    return std::nullopt;
+  const std::string label = CelText(api::kNodeRegionLabel), value = CelText(region.meta.key.name);
+  // An update that leaves the template alone begins no rollout of its own.
+  const std::string expression = fmt::format(
+      "request.operation == \"UPDATE\" && object.spec.template == oldObject.spec.template ? [] : "
+      "!has(object.spec.template.spec.nodeSelector) ? "
+      "[JSONPatch{{op: \"add\", path: \"/spec/template/spec/nodeSelector\", value: {{{0}: {1}}}}}] : "
+      "{0} in object.spec.template.spec.nodeSelector ? [] : "
+      "[JSONPatch{{op: \"add\", path: \"/spec/template/spec/nodeSelector/\" + jsonpatch.escapeKey({0}), value: {1}}}]",
+      label, value);
+  return Mutation(region, api::GateObjectName(region.meta.key.name, "daemonsets"), "daemonsets", {"CREATE", "UPDATE"},
+                  expression,
+                  {{"matchResources",
+                    {{"namespaceSelector", NamespaceSelectorOf(region, context)}, {"objectSelector", OfNoWorkload()}}}},
+                  "apps");
+}
+
+std::optional<Policy> NodeMutationOf(const api::SovereignRegion& region) {
+  if (!region.taint_outside_nodes) return std::nullopt;
+  const std::string key = CelText(api::kOutsideTaint);
+  const std::string taint = fmt::format("{{\"key\": {}, \"value\": \"true\", \"effect\": \"NoSchedule\"}}", key);
+  const std::string expression = fmt::format(
+      "!has(object.spec.taints) || object.spec.taints.size() == 0 ? "
+      "[JSONPatch{{op: \"add\", path: \"/spec/taints\", value: [{0}]}}] : "
+      "object.spec.taints.exists(taint, taint.key == {1}) ? [] : "
+      "[JSONPatch{{op: \"add\", path: \"/spec/taints/-\", value: {0}}}]",
+      taint, key);
+  return Mutation(region, api::GateObjectName(region.meta.key.name, "taints"), "nodes", {"CREATE"}, expression,
+                  Json::object());
+}
+
+std::optional<Policy> RegistrationMutationOf(const api::SovereignRegion& region) {
+  if (region.rules.access.node_identity.empty()) return std::nullopt;
+  const std::string key = CelText(api::kUnconfirmedTaint), is_listed = CelIsOneOf(region.rules.access.node_identity);
+  std::string is_moved;  // between the node as it was and as it is to be
+  for (const std::string_view place :
+       {api::kTopologyRegion, api::kTopologyZone, api::kLegacyTopologyRegion, api::kLegacyTopologyZone}) {
+    const std::string label = CelText(place);
+    is_moved += fmt::format("object.metadata.?labels[?{0}] != oldObject.metadata.?labels[?{0}] || ", label);
+  }
+  // The cloud's controller has looked at a node once it takes this taint off, also where it found all labels right.
+  is_moved += "object.spec.?providerID != oldObject.spec.?providerID || ";
+  const auto awaits_cloud = [](std::string_view node) {
+    return fmt::format("(has({0}.spec.taints) && {0}.spec.taints.exists(taint, taint.key == {1}))", node,
+                       CelText(api::kAwaitsCloudTaint));
+  };
+  is_moved += fmt::format("({} && !{})", awaits_cloud("oldObject"), awaits_cloud("object"));
+  const std::string taint = fmt::format("{{\"key\": {}, \"value\": \"true\", \"effect\": \"PreferNoSchedule\"}}", key);
+  // Also a node that does not say yet where it is: its kubelet may say so later.
+  const std::string expression = fmt::format(
+      "request.operation == \"CREATE\" ? "
+      "(!has(request.userInfo.groups) || !(\"system:nodes\" in request.userInfo.groups) || {2} ? [] : "
+      "!has(object.spec.taints) || object.spec.taints.size() == 0 ? "
+      "[JSONPatch{{op: \"add\", path: \"/spec/taints\", value: [{1}]}}] : "
+      "object.spec.taints.exists(taint, taint.key == {0}) ? [] : "
+      "[JSONPatch{{op: \"add\", path: \"/spec/taints/-\", value: {1}}}]) : "
+      "has(object.spec.taints) && object.spec.taints.exists(taint, taint.key == {0}) && "
+      "{2} && ({3}) ? "
+      "[JSONPatch{{op: \"replace\", path: \"/spec/taints\", value: "
+      "object.spec.taints.filter(taint, taint.key != {0})}}] : []",
+      key, taint, is_listed, is_moved);
+  return Mutation(region, api::GateObjectName(region.meta.key.name, "registration"), "nodes", {"CREATE", "UPDATE"},
+                  expression, Json::object());
+}
+
+std::optional<Policy> NamespaceMutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
+  const std::string_view level = api::LevelOf(region.rules.pod_security);
+  if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || level.empty()) return std::nullopt;
+  const std::string label = CelText("pod-security.kubernetes.io/enforce");
+  const std::string record = CelText(api::kPodSecurityAnnotation), recorded = CelText(fmt::format("enforce={}", level));
+  // What the region's namespaces are is told by their labels, so that these are there. The operator itself knows. Not
+  // of updates: one that is moved in may be another region's too, and the operator goes by the older of two.
+  const std::string expression = fmt::format(
+      "request.userInfo.username == {4} || {0} in object.metadata.labels ? [] : "
+      "[JSONPatch{{op: \"add\", path: \"/metadata/labels/\" + jsonpatch.escapeKey({0}), value: {1}}}] + "
+      "(!has(object.metadata.annotations) ? "
+      "[JSONPatch{{op: \"add\", path: \"/metadata/annotations\", value: {{{2}: {3}}}}}] : "
+      "[JSONPatch{{op: \"add\", path: \"/metadata/annotations/\" + jsonpatch.escapeKey({2}), "
+      "value: {2} in object.metadata.annotations ? {3} + \",\" + object.metadata.annotations[{2}] : {3}}}])",
+      label, CelText(level), record, recorded, CelText(context.rules.operator_user));
+  return Mutation(region, api::GateObjectName(region.meta.key.name, "pod-security"), "namespaces", {"CREATE"},
+                  expression, {{"matchResources", {{"objectSelector", NamespaceSelectorOf(region, context)}}}});
+}
+
+std::vector<Policy> MutationsOf(const api::SovereignRegion& region, const PolicyContext& context) {
+  std::vector<Policy> mutations;
+  if (auto mutation = MutationOf(region, context)) mutations.push_back(*std::move(mutation));
+  if (auto mutation = DaemonSetMutationOf(region, context)) mutations.push_back(*std::move(mutation));
+  if (auto mutation = NodeMutationOf(region)) mutations.push_back(*std::move(mutation));
+  if (auto mutation = RegistrationMutationOf(region)) mutations.push_back(*std::move(mutation));
+  if (auto mutation = NamespaceMutationOf(region, context)) mutations.push_back(*std::move(mutation));
+  return mutations;
+}
+
+}  // namespace rempart::rules

@@ -1,0 +1,103 @@
+#include "operator/rules/policy_parts.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "operator/api/gate_object.h"
+#include "operator/rules/cel.h"
+#include "operator/rules/validations.h"
+
+namespace rempart::rules {
+namespace {
+
+Json ResourceRules(const GateRequests& requests) {
+  Json rules = Json::array();
+  for (const auto& [group, version, resources] : requests.resources)
+    rules.push_back({{"apiGroups", Json::array({group})},
+                     {"apiVersions", Json::array({version})},
+                     {"operations", requests.operations},
+                     {"resources", resources}});
+  return rules;
+}
+
+Json MatchResources(const GateRequests& requests, const api::SovereignRegion& region, const PolicyContext& context) {
+  using Scope = GateRequests::Scope;
+  switch (requests.scope) {
+    case Scope::kNamespaces:
+      return {{"namespaceSelector", NamespaceSelectorOf(region, context)}};
+    case Scope::kNamespaceObjects:  // as it was or as it is to be
+      return {{"objectSelector", NamespaceSelectorOf(region, context)}};
+    case Scope::kCluster:
+      break;
+  }
+  return nullptr;
+}
+
+Json Actions(api::RegionRules::Enforcement enforcement) {
+  switch (enforcement) {
+    case api::RegionRules::Enforcement::kAudit:
+      return Json::array({"Audit"});
+    case api::RegionRules::Enforcement::kWarn:
+      return Json::array({"Warn", "Audit"});
+    case api::RegionRules::Enforcement::kEnforce:
+      break;
+  }
+  return Json::array({"Deny", "Audit"});
+}
+
+}  // namespace
+
+Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& region) {
+  Json metadata = {{"name", name},
+                   {"labels", {{api::kManagedByLabel, "rempart"}, {api::kRegionLabel, region.meta.key.name}}}};
+  if (!region.meta.uid.empty()) {
+    metadata["ownerReferences"] = Json::array({{{"apiVersion", api::kRegions.ApiVersion()},
+                                                {"kind", api::kRegions.kind},
+                                                {"name", region.meta.key.name},
+                                                {"uid", region.meta.uid},
+                                                {"controller", true},
+                                                {"blockOwnerDeletion", true}}});
+  }
+  return metadata;
+}
+
+Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
+                const PolicyContext& context) {
+  const std::string name = api::GateObjectName(region.meta.key.name, requests.name);
+  const bool with_parameters = std::ranges::any_of(rules, [](const Rule* rule) { return Uses(rule->holds, "params"); });
+
+  // A cluster that is only looked at, or warned, must not come to harm by the gate: what is amiss with the policy
+  // itself (parameters that are missing, their definition gone) would otherwise be refused in every mode.
+  using Enforcement = api::RegionRules::Enforcement;
+  const Enforcement mode = requests.always_denies ? Enforcement::kEnforce : region.rules.enforcement;
+  const bool enforces = mode == Enforcement::kEnforce;
+  Json spec = {{"failurePolicy", enforces ? "Fail" : "Ignore"},
+               {"matchConstraints", {{"resourceRules", ResourceRules(requests)}}}};
+  spec.update(ValidationsOf(rules, requests.free, region));
+  Json binding = {{"policyName", name}, {"validationActions", Actions(mode)}};
+  if (Json match = MatchResources(requests, region, context); !match.is_null()) binding["matchResources"] = match;
+  if (with_parameters) {
+    spec["paramKind"] = {{"apiVersion", api::kPerimeterParameters.ApiVersion()},
+                         {"kind", api::kPerimeterParameters.kind}};
+    binding["paramRef"] = {{"name", region.meta.key.name}, {"parameterNotFoundAction", enforces ? "Deny" : "Allow"}};
+  }
+  const auto object = [&](const kube::Resource& resource, Json of) {
+    return Json{{"apiVersion", resource.ApiVersion()},
+                {"kind", resource.kind},
+                {"metadata", RegionObjectMetadata(name, region)},
+                {"spec", std::move(of)}};
+  };
+  return {name, object(api::kAdmissionPolicies, std::move(spec)),
+          object(api::kAdmissionPolicyBindings, std::move(binding))};
+}
+
+Json OfNoWorkload() {
+  return {{"matchExpressions", Json::array({{{"key", api::kWorkloadLabel}, {"operator", "DoesNotExist"}}})}};
+}
+
+void ExceptNamespacesWith(std::string_view label, Policy& policy) {
+  policy.binding["spec"]["matchResources"]["namespaceSelector"]["matchExpressions"].push_back(
+      {{"key", label}, {"operator", "NotIn"}, {"values", Json::array({"false"})}});
+}
+
+}  // namespace rempart::rules

@@ -1,0 +1,25 @@
+// What the sources behind policies.h share. Pure; any thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "operator/rules/policies.h"
+
+namespace rempart::rules {
+
+// Returns the metadata of an object that the region owns.
+Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& region);
+
+// Returns a ValidatingAdmissionPolicy that applies `rules` to `requests`, and its binding.
+Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
+                const PolicyContext& context);
+
+// Returns an object selector that leaves out what belongs to a TenantWorkload.
+Json OfNoWorkload();
+
+// Takes the namespaces that have this label with the value "false" out of the binding.
+void ExceptNamespacesWith(std::string_view label, Policy& policy);
+
+}  // namespace rempart::rules

@@ -115,6 +115,10 @@ bool RequiresMfa(const RegionRules::Issuer& issuer) {
   });
 }
 
+bool EnforcesMfa(const RegionRules::Identity& identity, const RegionRules::Issuer& issuer) {
+  return identity.enforcement == RegionRules::Enforcement::kEnforce && RequiresMfa(issuer);
+}
+
 std::string RequirementText(const RegionRules::Issuer& issuer) {
   std::string text;
   for (const auto& [key, values] : issuer.require)

@@ -10,9 +10,6 @@
 
 namespace rempart::api {
 
-inline constexpr kube::Resource kSelfSubjectReviews{"authentication.k8s.io", "v1", "selfsubjectreviews",
-                                                    "SelfSubjectReview", false};
-
 // Keys of userInfo.extra. The printed AuthenticationConfiguration fills rempart.dev/CLAIM from the token's CLAIM.
 inline constexpr char kClaimExtraPrefix[] = "rempart.dev/";
 inline constexpr char kIssuerExtra[] = "rempart.dev/iss", kMethodsExtra[] = "rempart.dev/amr",
@@ -38,6 +35,8 @@ const RegionRules::Issuer* IssuerOf(const RegionRules::Identity& identity, std::
 bool MeansMfa(std::string_view key, std::string_view value);
 // Whether every login that meets the issuer's `require` has such a value.
 bool RequiresMfa(const RegionRules::Issuer& issuer);
+// Whether admission denies a login of this issuer that lacks a second factor.
+bool EnforcesMfa(const RegionRules::Identity& identity, const RegionRules::Issuer& issuer);
 // Returns "rempart.dev/acr=gold, rempart.dev/amr=otp|hwk", or "".
 std::string RequirementText(const RegionRules::Issuer& issuer);
 

@@ -15,7 +15,7 @@ rempart_library(rempart_cli_verify operator/cli/verify rempart_perimeter_nodes r
 rempart_library(rempart_cli_chart operator/cli/chart rempart_cli_fix rempart_oci_layout)
 rempart_library(rempart_cli_release operator/cli/release rempart_cli_chart rempart_airlock_reception CLI11::CLI11)
 rempart_library(rempart_cli_access operator/cli/access rempart_cli_rules rempart_access_log rempart_checks_facts CLI11::CLI11)
-rempart_library(rempart_cli_identity operator/cli/identity rempart_cli_rules CLI11::CLI11)
+rempart_library(rempart_cli_identity operator/cli/identity rempart_cli_rules rempart_cli_enforce CLI11::CLI11)
 rempart_library(rempart_cli_support operator/cli/support rempart_cli_common rempart_api CLI11::CLI11)
 
 # The plugin validates files against the CRDs, so the fields of a region and a profile are listed once.

@@ -16,8 +16,7 @@ SubjectLogin LoginOf(const access::RbacSubject& subject, const api::RegionRules:
   if (is_program) return {kProgram};
   const auto* issuer = api::IssuerOf(identity, subject.name);
   if (issuer == nullptr) return {kUnlisted};
-  return {kIssuer, issuer,
-          identity.enforcement == api::RegionRules::Enforcement::kEnforce && api::RequiresMfa(*issuer)};
+  return {kIssuer, issuer, api::EnforcesMfa(identity, *issuer)};
 }
 
 std::string LoginText(const SubjectLogin& login, api::Language language) {

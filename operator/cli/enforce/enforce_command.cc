@@ -97,11 +97,7 @@ Status Switch(const Evaluation& evaluated, kube::Api& api) {
   if (perimeter::AuditScope(target->region->meta, target->namespaces.governed) !=
       perimeter::AuditScope(meta, evaluated.governed))
     return Fail(Error::Invalid("the region's spec or namespaces changed after the evaluation: run the command again"));
-  const Json patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", meta.generation}},
-                                  {{"op", "add"}, {"path", "/spec/enforcement"}, {"value", "Enforce"}}});
-  const auto reply =
-      api.Patch(api::kRegions, meta.key, kube::PatchType::kJson, patch.dump(), false, {}, {}, kPluginManagerQuery);
-  return reply ? Status() : Fail(Error(reply.error()));
+  return SetEnforce(api, meta, "/spec/enforcement");
 }
 
 // An earlier plugin set spec.enforcement under a name whose fields Flux removes. Returns a warning, or "".
@@ -143,6 +139,14 @@ CommandResult AwaitSelfTest(const EnforceArguments& arguments, Duration timeout,
 }
 
 }  // namespace
+
+Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer) {
+  const Json patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", region.generation}},
+                                  {{"op", "add"}, {"path", pointer}, {"value", "Enforce"}}});
+  const auto reply =
+      api.Patch(api::kRegions, region.key, kube::PatchType::kJson, patch.dump(), false, {}, {}, kPluginManagerQuery);
+  return reply ? Status() : Fail(Error(reply.error()));
+}
 
 CLI::App* AddEnforceCommand(CLI::App& app, EnforceArguments& arguments) {
   auto* enforce = app.add_subcommand("enforce", "List what a region would deny or evict, and switch it to Enforce");

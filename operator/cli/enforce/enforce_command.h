@@ -10,6 +10,7 @@
 #include "operator/cli/common/layout.h"
 #include "src/base/clock.h"
 #include "src/kube/api.h"
+#include "src/kube/object.h"
 
 namespace CLI {
 class App;
@@ -34,5 +35,8 @@ struct EnforceDeps {
 };
 // Exit code 0: the region enforces; with --dry-run, nothing would be denied or evicted. 1: not so. 2: an error.
 CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps);
+
+// Sets the region's field at this JSON pointer to Enforce. Fails if the spec has changed since `region` was read.
+Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer);
 
 }  // namespace rempart::cli

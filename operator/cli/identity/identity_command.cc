@@ -10,12 +10,14 @@
 #include "operator/api/identity.h"
 #include "operator/api/names.h"
 #include "operator/cli/common/field_managers.h"
+#include "operator/cli/enforce/enforce_command.h"
 #include "operator/cli/identity/server_settings.h"
 #include "operator/cli/rules/policies_command.h"
 #include "operator/cli/rules/region_file.h"
 #include "operator/rules/judge.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
+#include "src/kube/who_am_i.h"
 
 namespace rempart::cli {
 namespace {
@@ -94,10 +96,7 @@ std::string WhyDenied(const Identity& identity, const Json& user) {
 
 // Evaluates the rule itself, for the user that the API server sees.
 CommandResult CheckOwnLogin(const IdentityRegion& read, kube::Api& api) {
-  const Json question = {{"apiVersion", api::kSelfSubjectReviews.ApiVersion()},
-                         {"kind", api::kSelfSubjectReviews.kind}};
-  const auto reply = api.Create(api::kSelfSubjectReviews, "", question.dump(), {});
-  const auto review = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+  const auto review = kube::ReviewSelf(api, {});
   if (!review) return Unusable(review.error().message);
   const Json& user = ValueAt(*review, {"status", "userInfo"});
   const Json request = {{"operation", "UPDATE"}, {"userInfo", user}};
@@ -127,16 +126,11 @@ CommandResult EnforceIdentity(const IdentityArguments& arguments, const Identity
     return CommandResult{result.output, result.error + "The region is unchanged. " + why, 1};
   };
   if (result.exit_code == 1 && !arguments.yes) return refuse("Log in as it requires, or confirm with --yes.\n");
-  Json patch = {{"spec", {{"access", {{"identity", {{"enforcement", "Enforce"}}}}}}}};
+  const Json patch = {{"spec", {{"access", {{"identity", {{"enforcement", "Enforce"}}}}}}}};
   const auto conflict = FindGitConflict(read.object, patch);
   if (conflict && conflict->syncs) return refuse(conflict->message);
-  // Only the spec that was checked.
-  const kube::Meta& meta = read.region.meta;
-  patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", meta.generation}},
-                       {{"op", "add"}, {"path", "/spec/access/identity/enforcement"}, {"value", "Enforce"}}});
-  const auto reply =
-      api.Patch(api::kRegions, meta.key, kube::PatchType::kJson, patch.dump(), false, {}, {}, kPluginManagerQuery);
-  if (!reply) return Unusable(reply.error().message);
+  if (const Status set = SetEnforce(api, read.region.meta, "/spec/access/identity/enforcement"); !set)
+    return Unusable(set.error().message);
   result.exit_code = 0;
   result.output +=
       "Set spec.access.identity.enforcement to Enforce. It takes effect once the operator has reconciled it.\n";

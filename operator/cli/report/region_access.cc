@@ -110,10 +110,9 @@ void WriteIssuers(const api::RegionRules::Identity& identity, ReportPage& page) 
               {page.Say("Longest token", "Jeton le plus long"), FormatDuration(identity.max_token_duration)}});
   std::vector<Row> rows;
   rows.reserve(identity.issuers.size());
-  const bool denies = identity.enforcement == api::RegionRules::Enforcement::kEnforce;
   for (const auto& issuer : identity.issuers)
     rows.push_back({issuer.name, issuer.url, issuer.username_prefix, api::RequirementText(issuer),
-                    denies && api::RequiresMfa(issuer) ? page.Say("enforced", "imposée")
+                    api::EnforcesMfa(identity, issuer) ? page.Say("enforced", "imposée")
                                                        : page.Say("not enforced", "non imposée")});
   page.Table(
       {page.Say("Issuer", "Émetteur"), "URL", page.Say("Prefix", "Préfixe"), page.Say("Requires", "Exige"), "MFA"},

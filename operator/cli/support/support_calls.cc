@@ -5,11 +5,11 @@
 #include <ranges>
 #include <utility>
 
-#include "operator/api/identity.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/kube/decode.h"
 #include "src/kube/list.h"
+#include "src/kube/who_am_i.h"
 
 namespace rempart::cli::support {
 
@@ -19,12 +19,9 @@ Result<Json> JsonOfReply(const Result<kube::Reply>& reply) {
 }
 
 Result<Caller> GetCaller(const SupportDeps& deps) {
-  const Json question = {{"apiVersion", api::kSelfSubjectReviews.ApiVersion()},
-                         {"kind", api::kSelfSubjectReviews.kind}};
-  const auto review = JsonOfReply(deps.api.Create(api::kSelfSubjectReviews, "", question.dump(), {}));
+  const auto review = kube::ReviewSelf(deps.api, {});
   if (!review) return Fail(review.error());
   std::string name = TextOrEmpty(ValueAt(*review, {"status", "userInfo", "username"}));
-  if (name.empty()) return Fail(Error::Internal("the API server's SelfSubjectReview names no user"));
   const auto now = ParseTime(TextOrEmpty(ValueAt(*review, {"metadata", "creationTimestamp"})));
   return Caller{std::move(name), now ? *now : deps.now()};
 }

@@ -94,7 +94,7 @@ def documented_airlock(registries: Registries, release: Path, approver_key: Path
     spec["approvals"]["approvers"][0]["publicKey"] = public_key(approver_key)
     # The test lacks the release's private key, so it signs the next version with another.
     (signer,) = spec["signatures"]
-    spec["signatures"] = [signer | {"publicKey": (release / "cosign.pub").read_text()},
+    spec["signatures"] = [signer | {"publicKey": (release / "rempart-release.pub").read_text()},
                           signer | {"name": "next", "publicKey": registries.supplier_key.read_text()}]
     return airlock
 
@@ -120,7 +120,7 @@ def write_next_release(registries: Registries, release: Path) -> Path:
 def test_release_runs_the_quick_start_and_updates_through_its_own_airlock(cluster: RealCluster, registries: Registries) -> None:
     api, release = cluster.api, release_folder()
     admin = Admin(cluster, registries, shutil.copytree(release, temp_dir("download") / "release"))
-    admin.shell(VERIFY + FROM_RELEASE)
+    admin.shell(VERIFY + FROM_RELEASE, REMPART_KEY=release / "rempart-release.pub")
     installation = AdminsInstallation(admin, cluster, registries)
     assert running_images(cluster, "status.containerStatuses.0.imageID") == {installation.image}
     tenant = Tenant(cluster, registries.app_image, "shop")
@@ -155,6 +155,7 @@ def test_release_runs_the_quick_start_and_updates_through_its_own_airlock(cluste
     assert second != first and not registries.region.has_manifest(IMAGE_REPOSITORY, second)
     review = installation.shell(REVIEW, status=1, VERSION=NEXT).output
     assert "New permissions: 1" in review and "--accept ClusterRole/rempart-quotas" in review, review
+    assert "crd-upgrade" in installation.shell("helm template rempart charts/rempart -f rempart-values.yaml").stdout, "the review lacks the Job"
     installation.shell(f"{REVIEW.rstrip()} --accept ClusterRole/rempart-quotas --reason 'lists quotas'", VERSION=NEXT)
     install(NEXT, second)
     assert api.find("ClusterRole", "rempart-quotas")

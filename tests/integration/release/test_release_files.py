@@ -48,7 +48,7 @@ def registry(release: Path) -> Iterator[str]:
 def cosign_verify(release: Path, reference: str, verb: str = "verify", *flags: str) -> str:
     root = temp_dir() / "root.json"
     tool("cosign", "trusted-root", "create", "--out", root)
-    return tool("cosign", verb, "--key", release / "cosign.pub", "--trusted-root", root, "--insecure-ignore-tlog", *flags, reference)
+    return tool("cosign", verb, "--key", release / "rempart-release.pub", "--trusted-root", root, "--insecure-ignore-tlog", *flags, reference)
 
 
 def image_root(registry: str, architecture: str) -> Path:
@@ -86,15 +86,22 @@ def test_checksums_and_provenance_cover_every_file(release: Path) -> None:
     git("cat-file", "commit", statement["predicate"]["buildDefinition"]["resolvedDependencies"][0]["digest"]["gitCommit"])
 
 
-def test_documented_verification_detects_a_changed_file(release: Path, work: Path) -> None:
-    for name in ("SHA256SUMS", "SHA256SUMS.sigstore.json", "cosign.pub", "install.yaml"):
+def test_documented_verification_detects_a_changed_download(release: Path, work: Path) -> None:
+    for name in ("SHA256SUMS", "SHA256SUMS.sigstore.json", "rempart-release.pub", "install.yaml"):
         shutil.copy(release / name, work)
-    verify, changed = code_blocks("install.md", "sh")[0], work / "install.yaml"
-    assert "install.yaml: OK" in with_tools(verify, work).stdout
+
+    def verify(fails: bool) -> str:
+        return with_tools(code_blocks("install.md", "sh")[0], work, fails, REMPART_KEY=release / "rempart-release.pub").stdout
+
+    changed = work / "install.yaml"
+    assert "install.yaml: OK" in verify(fails=False)
     changed.write_text("changed")
-    assert "install.yaml: FAILED" in with_tools(verify, work, fails=True).stdout
+    assert "install.yaml: FAILED" in verify(fails=True)
     (work / "SHA256SUMS").write_text(f"{sha256(changed)}  install.yaml\n")
-    assert "install.yaml: OK" not in with_tools(verify, work, fails=True).stdout
+    assert "install.yaml: OK" not in verify(fails=True)
+    with_tools("cosign generate-key-pair && cp cosign.pub rempart-release.pub && "
+               f"'{ROOT}/hack/release.d/sign.sh' cosign.key sign-blob --bundle SHA256SUMS.sigstore.json SHA256SUMS", work, COSIGN_PASSWORD="")
+    assert "install.yaml: OK" not in verify(fails=True)
 
 
 @pytest.mark.parametrize("repository", [IMAGE_REPOSITORY, CHART_REPOSITORY])

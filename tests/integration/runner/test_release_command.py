@@ -24,7 +24,6 @@ def clone(work: Path) -> Path:
     ((VERSION, "--key", "k"), "give --url"),
     ((VERSION, "--key", "k", "--url", "https://anne:secret@git.example/rempart"), "without a login"),
     ((VERSION, "--key", "k", *URL, "--output", "docs"), "not an empty folder"),
-    ((VERSION, "--key", "LICENSE", *URL), "cannot use the key"),
     (("--set-version", "1.2"), "three numbers"),
 ])
 def test_bad_arguments_are_refused(clone: Path, arguments: tuple[str, ...], words: str) -> None:
@@ -42,6 +41,32 @@ def test_new_version_reaches_every_copy_and_must_be_committed(clone: Path) -> No
     assert "uncommitted changes" in run(clone / "hack/release", "99.1.2", "--key", "k", *URL, status=1).output
     run("git", "checkout", "Dockerfile", cwd=clone)
     assert "differ from CMakeLists.txt" in run(clone / "hack/release", "99.1.2", "--key", "k", *URL, status=1).output
+
+
+def test_version_needs_a_date_and_must_not_be_tagged_on_another_commit(clone: Path) -> None:
+    def release(*flags: str) -> str:
+        return run(clone / "hack/release", "99.1.2", "--key", "LICENSE", *URL, *flags, cwd=clone, status=1).output
+
+    def commit() -> None:
+        run("git", "-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "-qam", "release", "--allow-empty", cwd=clone)
+
+    optional_tool("image-tools", "cosign")
+    run(clone / "hack/release", "--set-version", "99.1.2")
+    (clone / "CHANGELOG.md").write_text("## 99.1.2, unreleased\n")
+    commit()
+    assert "date the section" in release()
+    (clone / "CHANGELOG.md").write_text("## 99.1.2, 2030-01-31\n")
+    commit()
+    run("git", "tag", "v99.1.2", cwd=clone)
+    assert "cannot use the key" in release()  # the last check before the build
+    commit()
+    assert "is on another commit" in release()
+    assert "cannot use the key" in release("--trial")
+
+
+def test_private_key_in_the_checkout_is_not_committed(clone: Path) -> None:
+    (clone / "cosign.key").write_text("secret")
+    assert not run("git", "status", "--porcelain", cwd=clone).stdout
 
 
 def test_workflow_calls_ci_and_passes_actionlint() -> None:

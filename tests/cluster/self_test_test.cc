@@ -85,12 +85,16 @@ TEST_F(SelfTestTest, AProbeThatGetsInIsNamedAndTheRegionIsNotReady) {
   REMPART_FROM_1_36("the test lets a probe in by a policy that mutates");
   MendProbes();
   Declare("Enforce");
+  // A slow API server first admits every probe, because it has not loaded the policies yet.
+  const std::string message = "in namespace " + ns_ + ": RP-103: a probe that must be denied was admitted";
   const auto open = cluster().Await(
       api::kRegions, {"", region_},
-      [](const Json& now) { return HasCondition(now, "SelfTested", "False", "ProbeAdmitted"); }, kWithinATest);
-  ASSERT_TRUE(open);
-  EXPECT_THAT(ConditionOf(*open, "SelfTested")["message"].get<std::string>(),
-              ::testing::StartsWith("in namespace " + ns_ + ": RP-103: a probe that must be denied was admitted"));
+      [&](const Json& now) {
+        return HasCondition(now, "SelfTested", "False", "ProbeAdmitted") &&
+               ConditionOf(now, "SelfTested")["message"].get<std::string>().starts_with(message);
+      },
+      kWithinATest);
+  ASSERT_TRUE(open) << "the region never said: " << message;
   EXPECT_TRUE(HasCondition(*open, "Ready", "False", "ProbeAdmitted"));
   EXPECT_FALSE((*open)["status"]["gate"].contains("lastHeld"));
   const auto event = AwaitEvent(cluster(), kEventsOfCluster, "ProbeAdmitted", "SovereignRegion", region_);

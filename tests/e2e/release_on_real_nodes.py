@@ -103,7 +103,8 @@ def write_next_release(registries: Registries, release: Path) -> Path:
     """Its image has the same programs under a new digest. Its chart asks for one more permission."""
     work, out = temp_dir("next"), temp_dir("next")
     run("tar", "-C", work, "-xzf", release / f"rempart-{VERSION}.tgz")
-    (work / "rempart/templates/quotas.yaml").write_text(NEW_PERMISSION)
+    # Only with the CRD Job, so a review that leaves the Job out misses it.
+    (work / "rempart/templates/quotas.yaml").write_text("{{- if .Values.crds.upgradeJob.enabled }}\n" + NEW_PERMISSION + "{{- end }}\n")
     run("helm", "package", "rempart", "--version", NEXT, "--app-version", NEXT, cwd=work)
     platform = registries.run("crane", "digest", "--full-ref", "--platform=linux/amd64", f"{registries.supplier.host}/{IMAGE_REPOSITORY}:{VERSION}")
     changed = registries.run("crane", "mutate", platform, f"--label=org.opencontainers.image.version={NEXT}",
@@ -155,10 +156,10 @@ def test_release_runs_the_quick_start_and_updates_through_its_own_airlock(cluste
     assert second != first and not registries.region.has_manifest(IMAGE_REPOSITORY, second)
     review = installation.shell(REVIEW, status=1, VERSION=NEXT).output
     assert "New permissions: 1" in review and "--accept ClusterRole/rempart-quotas" in review, review
-    assert "crd-upgrade" in installation.shell("helm template rempart charts/rempart -f rempart-values.yaml").stdout, "the review lacks the Job"
     installation.shell(f"{REVIEW.rstrip()} --accept ClusterRole/rempart-quotas --reason 'lists quotas'", VERSION=NEXT)
     install(NEXT, second)
     assert api.find("ClusterRole", "rempart-quotas")
+    assert "crd-upgrade" in installation.shell(f"helm get hooks rempart -n {NAMESPACE}").stdout
     assert field(api.get("SovereignRegion", "france"), "spec.enforcement") == "Enforce"
     assert tenant.ready_pod("web")["metadata"]["uid"] == tenant_pod
     assert tenant.decrypt("web", "payments", ciphertext) == "secret"

@@ -40,7 +40,7 @@ def rules(first: int, count: int) -> list[dict[str, Any]]:
 
 
 def generate(bindings: int) -> None:
-    LISTS.update(roles=[], clusterroles=[], rolebindings=[], clusterrolebindings=[])
+    LISTS.update(sovereignregions=[], roles=[], clusterroles=[], rolebindings=[], clusterrolebindings=[])
     for number in range(100):
         add("clusterroles", "", f"shared{number}", rules=rules(number, 30))
     for number in range(bindings):

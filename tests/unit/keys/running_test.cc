@@ -12,6 +12,7 @@
 
 #include "operator/keys/ledger/ledger_verify.h"
 #include "src/base/read_file.h"
+#include "tests/support/emulation.h"
 #include "tests/unit/keys/running_service.h"
 
 namespace rempart::keys::running_test {
@@ -57,6 +58,7 @@ TEST(RunningKeys, LargeRequestsFitIntoThePod) {
 #ifdef REMPART_SANITIZED
   GTEST_SKIP() << "sanitizers take memory of their own";
 #endif
+  if (rempart::test::IsEmulated()) GTEST_SKIP() << "qemu-user takes memory of its own, and is too slow for 15 MiB";
   RunningService service;
   service.Start();
   const std::string token = service.LogIn();

@@ -10,6 +10,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "tests/support/emulation.h"
 #include "tests/support/temp_dir.h"
 
 namespace rempart::kube::exec_plugin_test {
@@ -69,6 +70,7 @@ TEST_F(ExecPluginTest, PlainCommandIsLookedForInPath) {
 }
 
 TEST_F(ExecPluginTest, WhatCannotBeStarted) {
+  if (rempart::test::IsEmulated()) GTEST_SKIP() << "qemu-user turns vfork into fork, so posix_spawn reports no error";
   const auto missing = Run({.command = "rempart-no-such-plugin", .install_hint = "run\napt install it"});
   ASSERT_FALSE(missing);
   EXPECT_EQ(missing.error().kind, ErrorKind::kInvalid);

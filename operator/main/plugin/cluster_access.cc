@@ -42,6 +42,29 @@ Result<T> GetOne(kube::Api& api, const kube::Resource& resource, const std::stri
   return decoded;
 }
 
+// Null if the region has no PerimeterParameters, or RBAC denies reading them.
+Result<Json> ReadParameters(kube::Api& api, const std::string& region) {
+  auto reply = api.Get(api::kPerimeterParameters, {"", region}, {});
+  if (!reply && (reply.error().kind == ErrorKind::kDenied || reply.error().kind == ErrorKind::kNotFound)) return Json();
+  if (!reply) return Fail(std::move(reply.error()));
+  auto parameters = kube::ParseAnswerJson(reply->body, kMaxAnswer);
+  if (!parameters) return Fail(std::move(parameters.error()).While("get perimeterparameters " + region));
+  return parameters;
+}
+
+// Adds the digests that airlocks have released to the region's own list. One that is restricted to some waves, or was
+// rolled back, is left out: RP-304 may deny it, and `check` cannot evaluate that rule.
+Status AddReleasedImages(kube::Api& api, api::SovereignRegion& region) {
+  auto& images = region.rules.images;
+  if (!images || !images->require_release) return {};
+  const auto parameters = ReadParameters(api, region.meta.key.name);
+  if (!parameters) return Fail(Error(parameters.error()));
+  const Json& restricted = ValueAt(*parameters, {"spec", "restricted"});
+  for (const auto& [digest, is_released] : ValueAt(*parameters, {"spec", "released"}).items())
+    if (is_released == true && !restricted.contains(digest)) images->released.push_back(digest);
+  return {};
+}
+
 }  // namespace
 
 Status Cluster::Connect(const std::string& kubeconfig, const std::string& context, bool person) {
@@ -91,12 +114,9 @@ Result<cli::QualifiedNodes> ReadQualifiedNodes(kube::Api& api, const std::vector
   cli::QualifiedNodes nodes;
   for (const api::SovereignRegion& region : regions) {
     const std::string& name = region.meta.key.name;
-    auto reply = api.Get(api::kPerimeterParameters, {"", name}, {});
-    if (!reply && (reply.error().kind == ErrorKind::kDenied || reply.error().kind == ErrorKind::kNotFound)) continue;
-    if (!reply) return Fail(std::move(reply.error()));
-    auto parameters = kube::ParseAnswerJson(reply->body, kMaxAnswer);
-    if (!parameters) return Fail(std::move(parameters.error()).While("get perimeterparameters " + name));
-    nodes.emplace(name, cli::NodesIn(*parameters));
+    const auto parameters = ReadParameters(api, name);
+    if (!parameters) return Fail(Error(parameters.error()));
+    if (!parameters->is_null()) nodes.emplace(name, cli::NodesIn(*parameters));
   }
   return nodes;
 }
@@ -157,6 +177,8 @@ Result<cli::ClusterView> ViewCluster(Cluster& cluster) {
   auto nodes = ReadQualifiedNodes(cluster.api(), view.regions);
   if (!nodes) return Fail(std::move(nodes.error()));
   view.nodes = *std::move(nodes);
+  for (api::SovereignRegion& region : view.regions)
+    if (auto added = AddReleasedImages(cluster.api(), region); !added) return Fail(std::move(added.error()));
   auto profiles = ProfilesAtHand(cluster.api(), view.regions);
   if (!profiles) return Fail(std::move(profiles.error()));
   view.profiles = *std::move(profiles);

@@ -1,6 +1,7 @@
 """The Dockerfile builds an image whose programs run. It compiles them and downloads Debian's packages, so this suite runs only when named."""
 import json
 import os
+import shutil
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -59,11 +60,14 @@ def test_dockerfile_builds_an_image_whose_programs_run(buildah: Buildah, work: P
     run("tar", "-C", context, "-xf", work / "tracked.tar")
     commit = run(*GIT, "rev-parse", "--short", "HEAD").stdout.strip()
 
-    # apt in the build uses this machine's mirror and CA certificates.
-    bundle = "/etc/ssl/certs/ca-certificates.crt"
+    # apt in the build uses this machine's mirror and CA certificates. The bundle is not mounted at its usual path, because an
+    # upgrade of the package ca-certificates must be able to replace that file.
+    apt = work / "apt"
+    run("cp", "-rL", "/etc/apt", apt)
+    shutil.copy("/etc/ssl/certs/ca-certificates.crt", apt / "mirror-ca.crt")
+    (apt / "apt.conf.d/zz-mirror-ca").write_text('Acquire::https::CaInfo "/etc/apt/mirror-ca.crt";\n')
     buildah("bud", "--pull=never", "--network", "host", "--isolation", "oci", "--layers", "--build-arg", f"COMMIT={commit}",
-            "--build-arg", f"JOBS={shell_path('build_jobs')}", "-v", f"{ccache}:/ccache", "-v", f"{bundle}:{bundle}:ro",
-            "-v", "/etc/apt:/etc/apt:ro", "-t", IMAGE, context)
+            "--build-arg", f"JOBS={shell_path('build_jobs')}", "-v", f"{ccache}:/ccache", "-v", f"{apt}:/etc/apt:ro", "-t", IMAGE, context)
 
     config = json.loads(buildah("inspect", "--type", "image", IMAGE))["OCIv1"]["config"]
     assert (config["User"], config["Entrypoint"]) == ("65532:65532", ["/usr/bin/rempart-operator"])

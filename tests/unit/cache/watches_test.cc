@@ -120,7 +120,8 @@ TEST_F(WatchesTest, NorForOneThatItMayNotRead) {
   PartialApi api("releases", ErrorKind::kDenied);
   Start(api, true);
   ASSERT_TRUE(nodes.AwaitSynced({}));
-  clock.AwaitWaiters(1);  // to try again
+  while (watches->Awaited().contains("nodes")) std::this_thread::yield();  // Watches is told after the store
+  clock.AwaitWaiters(1);                                                   // to try again
   EXPECT_EQ(watches->Awaited(), "releases") << "it may be that the server has just begun";
   std::atomic<bool> done = false;
   std::jthread waiting([&] {

@@ -472,6 +472,20 @@ spec:
                         description: How long after the loss PodDisruptionBudgets are honored. Remaining pods are then deleted.
                         default: 10m
                         $from: duration
+                      holdBelowPercent:
+                        description: >-
+                          A mass loss is held until an admin confirms it, if fewer than this percentage of the region's nodes
+                          of the last 24 hours still qualify. Nodes that have moved are never held. 50 if unset; 0 holds nothing.
+                        type: integer
+                        format: int32
+                        minimum: 0
+                        maximum: 100
+                      confirmedUntil:
+                        description: >-
+                          Confirms the held loss of the nodes that were lost up to this time. Copy it from status.hold.lastLoss,
+                          or run kubectl rempart confirm-loss. It has no effect while it is in the future.
+                        type: string
+                        format: date-time
                   taintOutsideNodes:
                     description: Whether nodes outside every region get the taint rempart.dev/outside with effect NoSchedule.
                     type: boolean
@@ -484,6 +498,21 @@ spec:
                 type: string
                 enum: [Audit, Warn, Enforce]
                 default: Audit
+              pause:
+                description: >-
+                  An emergency pause, set by kubectl rempart pause. Nothing is evicted or rolled out, most rules only warn, and
+                  lost nodes serve as before. The operator removes it when it expires. Do not commit it to Git.
+                type: object
+                required: [since, until, reason]
+                x-kubernetes-validations:
+                - rule: self.since < self.until && self.until - self.since <= duration('168h')
+                  fieldPath: .until
+                  reason: FieldValueInvalid
+                  message: until must be after since, by at most 7 days
+                properties:
+                  since: {type: string, format: date-time, description: When the pause began.}
+                  until: {type: string, format: date-time, description: When the pause ends.}
+                  reason: {type: string, minLength: 1, maxLength: 256, description: 'Why, for the status and the report.'}
               language:
                 description: The language of denials, reports, events and the matching conditions.
                 type: string
@@ -1140,6 +1169,12 @@ spec:
                 description: How many more nodes are outside than are listed.
                 type: integer
                 format: int32
+              hold:
+                description: A mass loss of nodes that waits for an admin. Absent if there is none.
+                type: object
+                properties:
+                  nodes: {type: integer, format: int32, description: How many lost nodes keep their pods.}
+                  lastLoss: {type: string, format: date-time, description: The value of spec.hosting.onLoss.confirmedUntil that confirms this loss.}
               podsOutside:
                 description: How many pods of the region run on nodes outside it. Absent if there is none.
                 type: integer

@@ -8,7 +8,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
 cat <<'END'
 # Rempart without Helm. Replace registry.example with the registry that has your image, then:
 #   kubectl apply --server-side -f install.yaml
-# kubectl delete -f deletes the CRDs too, and with them every TenantWorkload and its pods.
+# kubectl delete -f deletes the CRDs too, and with them every TenantWorkload. That is denied while a region exists.
 apiVersion: v1
 kind: Namespace
 metadata:

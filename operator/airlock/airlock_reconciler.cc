@@ -12,6 +12,7 @@
 #include "operator/airlock/release/quarantine.h"
 #include "operator/api/conditions.h"
 #include "operator/api/kstatus.h"
+#include "operator/cache/disruptions.h"
 #include "src/kube/status.h"
 
 namespace rempart::airlock {
@@ -134,6 +135,8 @@ void AirlockReconciler::ReconcileChannel(const std::string& channel, const Chann
   candidates.reserve(live.size());
   for (const ReleaseRecord* record : live) candidates.push_back(MakeCandidate(*record, pass));
   const WallTime now = pass.deadlines.now();
+  const bool frozen = cache::IsFrozen(services_.caches, pass.airlock.region, now);
+  for (Candidate& candidate : candidates) candidate.paused = candidate.paused || frozen;
   const ChannelPlan plan = PlanChannel(pass.rules, candidates, followers, now, pass.language);
   pass.deadlines.Add(plan.requeue_after);
   for (MetricQuery metric_query : plan.queries) {
@@ -159,14 +162,15 @@ void AirlockReconciler::ReconcileChannel(const std::string& channel, const Chann
   assign_after.erase(channel);
   // A decision is stored before it is carried out: else the next process would assign a release again that had failed.
   for (const Follower& follower : followers) {
-    const std::string& release = plan.give.at(follower.key);
+    // A rollback waits too. A new workload gets a release, since it has no pod to lose.
+    const std::string& release = frozen && !follower.runs.empty() ? follower.runs : plan.give.at(follower.key);
     if (unwritten.contains(release) || unwritten.contains(follower.runs) ||
         !memory_.assignments.Set(follower.key, release))
       continue;
     listeners_.assigned(follower.key);
     pass.deadlines.Add(kAdmissionDelay);  // its deadlines begin, also if it never changes
   }
-  if (!unwritten.empty()) return;
+  if (frozen || !unwritten.empty()) return;
   listeners_.planned(pass.airlock, channel, followers, plan);
   if (pass.airlock.keep_releases) DeleteExpired(records, live, pass);
 }

@@ -8,8 +8,8 @@
 
 #include "operator/airlock/release/admission.h"
 #include "operator/airlock/rollout/version.h"
+#include "operator/cache/disruptions.h"
 #include "src/kube/apply.h"
-#include "src/kube/evict.h"
 
 namespace rempart::airlock {
 namespace {
@@ -75,6 +75,8 @@ Result<kube::Outcome> ImageWriter::Reconcile(kube::ReconcileContext& context) {
   if (!release || release->released_into.empty() || release->airlock != airlock->meta.key.name ||
       release->channel != wish.channel || !airlock->Usable())
     return kube::Outcome::AwaitChange();
+  if (cache::IsFrozen(services_.caches, airlock->region, services_.clock.Now()))
+    return kube::Outcome::Requeue(cache::kFrozenRetry);
   if (attempts.uid != child->meta.uid || attempts.release != release->meta.key.name) {
     attempts = {.uid = child->meta.uid, .release = release->meta.key.name};
     memory_.reverted.Forget(key);
@@ -148,7 +150,8 @@ Status ImageWriter::EvictStuckPods(const api::Child& child, const api::Release& 
   };
   for (const auto& pod : pods) {
     if (!is_stuck(pod)) continue;
-    auto reply = services_.api.Do(kube::Eviction(pod->meta.key, pod->meta.uid), context.stop());
+    auto reply = cache::EvictPod(services_.caches, services_.api, {pod->meta, release.released_into},
+                                 services_.clock.Now(), context.stop());
     if (!reply && reply.error().kind != ErrorKind::kNotFound) return Fail(std::move(reply).error());
   }
   return {};

@@ -133,6 +133,19 @@ UnusedLabel FindUnusedLabel(ChildKind kind, kube::View labels, kube::View templa
   return has_others ? UnusedLabel::kWithoutChannel : UnusedLabel::kNone;
 }
 
+void ReadKeyService(kube::View labels, kube::View pod_spec, Child& child) {
+  child.is_key_service =
+      labels["app.kubernetes.io/part-of"].Str() == "rempart" && labels["app.kubernetes.io/component"].Str() == "keys";
+  if (!child.is_key_service) return;
+  bool embedded = false;
+  std::string secret;
+  pod_spec["volumes"].ForEachElement([&](kube::View volume) {
+    embedded = embedded || volume["name"].Str() == "softhsm";
+    if (volume["name"].Str() == "pin") secret = KnownText(volume["secret"]["secretName"]);
+  });
+  if (embedded) child.pin_secret = secret;
+}
+
 std::shared_ptr<const Subscription> ReadSubscription(kube::View metadata) {
   const kube::View labels = metadata["labels"];
   if (labels[kChannelLabel].Str().empty()) return nullptr;
@@ -167,6 +180,7 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   child.sets_node_name = !KnownText(pod_spec["nodeName"]).empty();
   child.image_digests = ReadImageDigests(pod_spec);
   const kube::View labels = metadata["labels"];
+  if (kind == ChildKind::kStatefulSet) ReadKeyService(labels, pod_spec, child);
   const bool selects =
       kind == ChildKind::kDeployment || kind == ChildKind::kStatefulSet || kind == ChildKind::kDaemonSet;
   if (kind != ChildKind::kJob && !child.controller_is_workload) child.subscription = ReadSubscription(metadata);

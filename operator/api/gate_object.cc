@@ -49,6 +49,7 @@ Result<GateObject> DecodeGateObject(GateKind kind, kube::View object) {
   if (gate.region.empty()) return Fail(Error::NotFound("none of ours"));
   gate.meta = std::move(*meta);
   gate.digest = DigestOfGoverned(object);
+  gate.managed = object["metadata"]["annotations"][kRegionUidAnnotation].exists();
   gate.has_waves = kind == GateKind::kParameters && object["spec"]["restricted"].exists();
   return gate;
 }

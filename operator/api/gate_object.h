@@ -20,12 +20,17 @@ inline constexpr int kGateKinds = 5;
 inline bool IsMutation(GateKind kind) { return kind == GateKind::kMutation || kind == GateKind::kMutationBinding; }
 const kube::Resource& ResourceOf(GateKind kind);
 
+// On the objects that the operator creates for a region, in place of an owner reference. A foreground deletion would
+// have the garbage collector delete them while the region is still in use.
+inline constexpr std::string_view kRegionUidAnnotation = "rempart.dev/region-uid";
+
 struct GateObject {
   kube::Meta meta;
   GateKind kind = GateKind::kParameters;
   std::string region;      // by its name
   std::string digest;      // DigestOfGoverned
   bool has_waves = false;  // parameters: spec.restricted is stored, which an outdated CRD prunes
+  bool managed = false;    // it has kRegionUidAnnotation, so the operator deletes it with its region
 };
 
 // "<region>.<gate>.rempart.dev", of a policy and its binding.

@@ -13,6 +13,7 @@ Result<NetworkGuard> DecodeNetworkGuard(kube::View object) {
   NetworkGuard guard;
   guard.meta = std::move(*meta);
   guard.ours = object["metadata"]["labels"][kManagedByLabel].Str() == "rempart";
+  guard.region = object["metadata"]["labels"][kRegionLabel].Str();
   guard.digest = DigestOfGoverned(object);
   return guard;
 }

@@ -12,8 +12,9 @@ namespace rempart::api {
 
 struct NetworkGuard {
   kube::Meta meta;
-  bool ours = false;   // label managed-by: rempart; another's of the name is replaced where ours is wanted, else left
-  std::string digest;  // DigestOfGoverned
+  bool ours = false;     // label managed-by: rempart; another's of the name is replaced where ours is wanted, else left
+  std::string digest;    // DigestOfGoverned
+  std::string region{};  // label kRegionLabel
 };
 
 // kNotFound for policies of another name than kDefaultDenyName.

@@ -19,6 +19,13 @@ inline constexpr std::string_view kAwaitsCloudTaint = "node.cloudprovider.kubern
 inline constexpr std::string_view kKeptTopologyRegion = "rempart.node-restriction.kubernetes.io/topology-region";
 inline constexpr std::string_view kKeptTopologyZone = "rempart.node-restriction.kubernetes.io/topology-zone";
 
+// The state of a lost node. An ordinary loss has none.
+inline constexpr std::string_view kNodeLossLabel = "rempart.node-restriction.kubernetes.io/loss";
+inline constexpr std::string_view kLossHeld = "held";            // part of a mass loss that nobody has confirmed
+inline constexpr std::string_view kLossPaused = "paused";        // it serves until the region's pause ends
+inline constexpr std::string_view kLossConfirmed = "confirmed";  // no longer held, and not counted again
+inline constexpr std::string_view kLossUnproven = "unproven";    // somebody else labelled it: it never qualified
+
 // "true" on a node that the operator excluded from load balancers with Kubernetes' label. The operator removes that
 // label only from nodes that have this one.
 inline constexpr std::string_view kNodeExcludedLabel = "rempart.node-restriction.kubernetes.io/excluded";

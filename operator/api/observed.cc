@@ -92,6 +92,10 @@ bool Node::HasTaint(std::string_view key) const {
   return std::ranges::any_of(taints, [key](const Taint& taint) { return taint.key == key; });
 }
 
+bool Node::IsHeld() const { return keeps_labels && loss_label == kLossHeld; }
+
+bool Node::IsLossSuspended() const { return IsHeld() || (keeps_labels && loss_label == kLossPaused); }
+
 Result<Node> DecodeNode(kube::View object) {
   auto meta = kube::DecodeMeta(object);
   if (!meta) return Fail(std::move(meta).error().While("decode Node"));
@@ -106,6 +110,7 @@ Result<Node> DecodeNode(kube::View object) {
   node.country_label = KnownText(labels[kNodeCountryLabel]);
   node.lost_since_label = KnownText(labels[kNodeLostSinceLabel]);
   node.lost_region_label = KnownText(labels[kNodeLostRegionLabel]);
+  node.loss_label = KnownText(labels[kNodeLossLabel]);
   node.cordoned_label = KnownText(labels[kNodeCordonedLabel]);
   node.kept_topology_region = KnownText(labels[kKeptTopologyRegion]);
   node.kept_topology_zone = KnownText(labels[kKeptTopologyZone]);

@@ -60,6 +60,11 @@ struct Node {
   std::string kept_topology_region, kept_topology_zone;  // kKeptTopologyRegion, kKeptTopologyZone
   bool excluded = false;                                 // from load balancers: kExcludeFromBalancers is there
   bool excluded_by_us = false;                           // … by the operator: kNodeExcludedLabel is there too
+  std::string loss_label;                                // kNodeLossLabel
+
+  bool IsHeld() const;
+  // Whether a hold or a pause keeps the pods on this lost node.
+  bool IsLossSuspended() const;
   bool HasTaint(std::string_view key) const;
 };
 inline constexpr std::size_t kMaxLocationLabels = 8;
@@ -185,6 +190,8 @@ struct Child {
   std::size_t template_hash = 0;
   bool manual_update = false;  // OnDelete or a partition: its controller does not replace all pods
   UnusedLabel unused_label = UnusedLabel::kNone;
+  bool is_key_service = false;  // a StatefulSet with the labels that Rempart's chart gives its key service
+  InternedText pin_secret;      // the Secret with its SoftHSM's PIN; "" with another HSM
 };
 Result<Child> DecodeChild(ChildKind kind, kube::View object);
 

@@ -22,6 +22,8 @@ void ReadOnLoss(const Field& at, SpecReader& reader, SovereignRegion& region) {
       reader.OneOf<OnLoss>(at["action"], {{"Evict", OnLoss::kEvict}, {"Cordon", OnLoss::kCordon}}, region.on_loss);
   region.grace_period = reader.Time(at["gracePeriod"], region.grace_period);
   region.deadline = reader.Time(at["deadline"], region.deadline);
+  region.hold_below_percent = reader.Int(at["holdBelowPercent"], 0, 100, region.hold_below_percent);
+  region.confirmed_until = reader.Moment(at["confirmedUntil"]);
   if (region.deadline < region.grace_period) {
     reader.Refuse(at["deadline"], FormatDuration(region.deadline) + " is shorter than gracePeriod, which is " +
                                       FormatDuration(region.grace_period) + ": make it at least as long");
@@ -68,6 +70,7 @@ Result<SovereignRegion> DecodeSovereignRegion(kube::View object) {
                       ", because it becomes the value of a label: create the region under such a name");
   }
   ReadSpec({object["spec"], "spec"}, reader, region);
+  region.pause = ReadPause(object["spec"]);
   region.invalid = std::move(reader).TakeProblem();
   region.status_json = StatusText(object["status"]);
   return region;

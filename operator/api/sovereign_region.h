@@ -9,6 +9,7 @@
 #include "operator/api/attestation_policy.h"
 #include "operator/api/location.h"
 #include "operator/api/names.h"
+#include "operator/api/pause.h"
 #include "operator/api/region_rules.h"
 #include "src/base/json.h"
 #include "src/base/result.h"
@@ -30,6 +31,9 @@ struct SovereignRegion {
   OnLoss on_loss = OnLoss::kEvict;
   Duration grace_period = std::chrono::seconds(30);
   Duration deadline = std::chrono::minutes(10);
+  std::int64_t hold_below_percent = 50;     // 0: no loss is held
+  std::optional<WallTime> confirmed_until;  // an admin has confirmed the losses up to then
+  std::optional<Pause> pause;               // also one that has expired, until the operator removes it
   bool taint_outside_nodes = false;
   RegionRules rules;  // for what tenants apply
   // Not empty: the spec cannot be used (unknown enum value, unreadable duration, bad pattern, …): field and fix. Such a
@@ -37,6 +41,7 @@ struct SovereignRegion {
   std::string invalid;
   std::string status_json;  // status as it stands, compact; "" for none
 
+  bool PausedAt(WallTime now) const { return IsPaused(pause, now); }
   bool Usable() const { return invalid.empty(); }
 };
 

@@ -65,6 +65,12 @@ Caches::Caches()
   node_by_region_ = nodes.AddIndex([](const api::Node& n, const auto& emit) {
     if (!n.region_label.empty()) emit(n.region_label);
   });
+  node_by_lost_region_ = nodes.AddIndex([](const api::Node& n, const auto& emit) {
+    if (n.keeps_labels) emit(n.lost_region_label);
+  });
+  node_by_holder_ = nodes.AddIndex([](const api::Node& n, const auto& emit) {
+    if (n.IsHeld()) emit(n.lost_region_label);
+  });
   pod_by_node_ = pods.AddIndex([](const api::Pod& p, const auto& emit) {
     if (!p.node.empty() && (!p.region.empty() || !p.workload.empty())) emit(p.node);
   });
@@ -110,7 +116,20 @@ std::vector<AttestationPtr> Caches::AttestationsOf(const std::string& node) cons
   return attestations.ByIndex(attestation_by_node_, node);
 }
 
+void Caches::NoteUncachedPods(const api::SovereignRegion& region, bool any) {
+  const std::scoped_lock lock(mutex_);
+  if (any)
+    without_pods_.erase(region.meta.uid);
+  else
+    without_pods_.insert(region.meta.uid);
+}
+
 bool Caches::InUse(const std::string& region) const {
+  if (const auto one = regions.Get({"", region});
+      one && one->meta.deleting && one->rules.enforcement == api::RegionRules::Enforcement::kEnforce) {
+    const std::scoped_lock lock(mutex_);
+    if (!without_pods_.contains(one->meta.uid)) return true;
+  }
   if (workloads.AnyByIndex(workload_by_region_, region) || pods.AnyByIndex(pod_by_region_, region)) return true;
   const auto by_label = pods.ByIndex(pod_by_region_label_, region);
   if (std::ranges::any_of(by_label, [this](const PodPtr& pod) { return !HeldTo(*pod).empty(); })) return true;
@@ -166,6 +185,10 @@ std::vector<NodePtr> Caches::NodesWithLabel(const std::string& region) const {
   return nodes.ByIndex(node_by_region_, region);
 }
 bool Caches::AnyNodeWithLabel(const std::string& region) const { return nodes.AnyByIndex(node_by_region_, region); }
+std::vector<NodePtr> Caches::LostNodesWithLabel(const std::string& region) const {
+  return nodes.ByIndex(node_by_lost_region_, region);
+}
+bool Caches::AnyHeldNode(const std::string& region) const { return nodes.AnyByIndex(node_by_holder_, region); }
 std::vector<PodPtr> Caches::PodsOnNode(const std::string& node) const { return pods.ByIndex(pod_by_node_, node); }
 std::vector<PodPtr> Caches::PodsOfWorkload(const kube::ObjectKey& key) const {
   return pods.ByIndex(pod_by_workload_, key.ToString());

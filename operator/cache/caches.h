@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include <mutex>
 #include "operator/api/gate_object.h"
 #include "operator/api/hosting_profile.h"
 #include "operator/api/network_guard.h"
@@ -81,6 +82,9 @@ class Caches {
   // was moved to a region that does not exist, or deleted without its child, must not fall to a later region of the
   // name.
   bool InUse(const std::string& region) const;
+  // In Enforce mode all pods of a region's namespaces are its own, and not all are cached. So a deleted region stays in
+  // use until its reconciler has listed them, and has found none.
+  void NoteUncachedPods(const api::SovereignRegion& region, bool any);
   // Names of the regions that are being deleted and no longer in use: they give their nodes up.
   std::set<std::string, std::less<>> RegionsLeaving() const;
   // The region that a workload is for: its own field, or its namespace's label; "" for neither.
@@ -92,6 +96,9 @@ class Caches {
   std::vector<GateObjectPtr> GateOf(const std::string& region) const;
   std::vector<NodePtr> NodesWithLabel(const std::string& region) const;
   bool AnyNodeWithLabel(const std::string& region) const;
+  // Nodes that the region has lost, and that still have its labels.
+  std::vector<NodePtr> LostNodesWithLabel(const std::string& region) const;
+  bool AnyHeldNode(const std::string& region) const;
   std::vector<PodPtr> PodsOnNode(const std::string& node) const;
   std::vector<PodPtr> PodsOfWorkload(const kube::ObjectKey& key) const;
   // `owner`: as api::Pod has it. Only pods with image digests.
@@ -123,6 +130,9 @@ class Caches {
       pod_by_region_, pod_by_region_label_, attestation_by_node_, pod_by_owner_, pod_by_image_;
   int child_by_image_ = 0, child_subscribed_ = 0;  // the same in the store of each kind
   std::array<int, api::kGateKinds> gate_by_region_{};
+  int node_by_lost_region_ = 0, node_by_holder_ = 0;
+  mutable std::mutex mutex_;
+  std::set<std::string> without_pods_;  // uids of deleted regions; guarded by mutex_
   std::atomic<bool> mutation_served_ = false;
 };
 

@@ -20,9 +20,10 @@ bool SameNode(const api::Node& a, const api::Node& b) {
          a.more_location_labels == b.more_location_labels && a.unschedulable == b.unschedulable &&
          a.taints == b.taints && a.region_label == b.region_label && a.country_label == b.country_label &&
          a.lost_since_label == b.lost_since_label && a.lost_region_label == b.lost_region_label &&
-         a.cordoned_label == b.cordoned_label && a.keeps_labels == b.keeps_labels && a.kept_country == b.kept_country &&
-         a.kept_topology_region == b.kept_topology_region && a.kept_topology_zone == b.kept_topology_zone &&
-         a.excluded == b.excluded && a.excluded_by_us == b.excluded_by_us && a.meta.deleting == b.meta.deleting;
+         a.loss_label == b.loss_label && a.cordoned_label == b.cordoned_label && a.keeps_labels == b.keeps_labels &&
+         a.kept_country == b.kept_country && a.kept_topology_region == b.kept_topology_region &&
+         a.kept_topology_zone == b.kept_topology_zone && a.excluded == b.excluded &&
+         a.excluded_by_us == b.excluded_by_us && a.meta.deleting == b.meta.deleting;
 }
 
 }  // namespace

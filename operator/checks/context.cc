@@ -88,6 +88,17 @@ std::optional<WallTime> Context::OperatorSilentSince() const {
   return seen && (*seen < now - limit || *seen > now + limit) ? seen : std::nullopt;
 }
 
+std::string Context::DescribePause() const {
+  const auto& pause = region.spec.pause;
+  if (!pause) return "";
+  if (now < pause->until)
+    return Say("The region is paused until {}: {}.", "La région est en pause jusqu'au {} : {}.",
+               FormatTime(pause->until), pause->reason);
+  return Say("The region's pause is overdue since {}: run kubectl rempart resume {}.",
+             "La pause de la région a expiré le {} : lancez kubectl rempart resume {}.", FormatTime(pause->until),
+             status.name);
+}
+
 Required Context::RequireOperator() const {
   const auto seen = LastSeen(status);
   if (seen && !OperatorSilentSince()) return Evidence(*seen);
@@ -138,6 +149,7 @@ Required Context::RequireRules(std::string_view clause, std::initializer_list<ku
   if (status.enforcement != "Enforce")
     return std::unexpected(
         Verdict::NotConfigured(Say("The region denies nothing yet.", "La région ne refuse encore rien.")));
+  if (region.spec.pause) return std::unexpected(Verdict::Unknown(DescribePause()));
   WallTime oldest = now;
   for (const Required& one :
        {RequireOperator(), RequireLists({api::kNamespaces}), RequireLists(lists), RequireAudit()}) {

@@ -41,6 +41,8 @@ class Context {
   // The rules that cite `clause` ("" for all) are enforced, no object violates them, and `lists` were read.
   Required RequireRules(std::string_view clause, std::initializer_list<kube::Resource> lists = {}) const;
 
+  // Describes the region's pause; "" if it has none. It reads the spec, so it needs no operator.
+  std::string DescribePause() const;
   // Returns when the operator was last seen, if that is too long ago.
   std::optional<WallTime> OperatorSilentSince() const;
   // The verdict for a feature that is off. A violation of the clause's other rules takes precedence.

@@ -102,6 +102,7 @@ std::string DescribeUnauditedProxies(const Context& in) {
 }  // namespace
 
 Verdict RegionReady(const Context& in) {
+  if (in.region.spec.pause) return Verdict::Violated(in.DescribePause());
   const Required evidence = in.RequireOperator();
   if (!evidence) return evidence.error();
   const auto& ready = in.status.ready;
@@ -129,6 +130,7 @@ Verdict NamespacesGoverned(const Context& in) {
 Verdict PoliciesInPlace(const Context& in) {
   const auto& tested = in.status.self_tested;
   if (tested && tested->status == "False") return Verdict::Violated(tested->message + ".");
+  if (in.region.spec.pause) return Verdict::Unknown(in.DescribePause());
   const Required evidence = in.RequireLists({api::kAdmissionPolicies, api::kAdmissionPolicyBindings});
   if (!evidence) return evidence.error();
   if (!in.status.current || !tested || tested->reason == "Pending")

@@ -145,6 +145,7 @@ LedgerEntry KeyService::EntryOf(const RequestContext& context, std::string event
   entry.service_account = session.service_account;
   entry.session = session.accessor;
   entry.node = context.snapshot.pod ? context.snapshot.pod->node.get() : session.node;
+  if (!context.key.empty() && context.snapshot.AllowedByPause(entry.region)) entry.reason = "AllowedByPause";
   return entry;
 }
 

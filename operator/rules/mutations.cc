@@ -93,16 +93,23 @@ std::optional<Policy> DaemonSetMutationOf(const api::SovereignRegion& region, co
                   "apps");
 }
 
-std::optional<Policy> NodeMutationOf(const api::SovereignRegion& region) {
+std::optional<Policy> NodeMutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
   if (!region.taint_outside_nodes) return std::nullopt;
   const std::string key = CelText(api::kOutsideTaint);
   const std::string taint = fmt::format("{{\"key\": {}, \"value\": \"true\", \"effect\": \"NoSchedule\"}}", key);
-  const std::string expression = fmt::format(
-      "!has(object.spec.taints) || object.spec.taints.size() == 0 ? "
-      "[JSONPatch{{op: \"add\", path: \"/spec/taints\", value: [{0}]}}] : "
-      "object.spec.taints.exists(taint, taint.key == {1}) ? [] : "
-      "[JSONPatch{{op: \"add\", path: \"/spec/taints/-\", value: {0}}}]",
-      taint, key);
+  const auto places = context.rules.places.value_or(RulePlacesOf(region, nullptr));
+  const Item labels = Object()["metadata"]["labels"];
+  const Bool may_qualify = (In(labels[api::kTopologyRegion].AsText(), Literal(places.regions)) &&
+                            In(labels[api::kTopologyZone].AsText(), Literal(places.zones))) ||
+                           Any(Object()["spec"]["taints"].AsList(),
+                               [](const Item& one) { return one["key"].AsText() == api::kAwaitsCloudTaint; });
+  const std::string expression = ToCel(may_qualify) + " ? [] : " +
+                                 fmt::format(
+                                     "!has(object.spec.taints) || object.spec.taints.size() == 0 ? "
+                                     "[JSONPatch{{op: \"add\", path: \"/spec/taints\", value: [{0}]}}] : "
+                                     "object.spec.taints.exists(taint, taint.key == {1}) ? [] : "
+                                     "[JSONPatch{{op: \"add\", path: \"/spec/taints/-\", value: {0}}}]",
+                                     taint, key);
   return Mutation(region, api::GateObjectName(region.meta.key.name, "taints"), "nodes", {"CREATE"}, expression,
                   Json::object());
 }
@@ -164,7 +171,7 @@ std::vector<Policy> MutationsOf(const api::SovereignRegion& region, const Policy
   std::vector<Policy> mutations;
   if (auto mutation = MutationOf(region, context)) mutations.push_back(*std::move(mutation));
   if (auto mutation = DaemonSetMutationOf(region, context)) mutations.push_back(*std::move(mutation));
-  if (auto mutation = NodeMutationOf(region)) mutations.push_back(*std::move(mutation));
+  if (auto mutation = NodeMutationOf(region, context)) mutations.push_back(*std::move(mutation));
   if (auto mutation = RegistrationMutationOf(region)) mutations.push_back(*std::move(mutation));
   if (auto mutation = NamespaceMutationOf(region, context)) mutations.push_back(*std::move(mutation));
   return mutations;

@@ -27,7 +27,21 @@ Policy TokenExpiryPolicyOf(const Rule& rule, const api::SovereignRegion& region,
                               .resources = {{"", "v1", {"serviceaccounts/token"}}},
                               .always_denies = true};
   Policy policy = PolicyOf(requests, {&rule}, region, context);
-  for (Json* object : {&policy.policy, &policy.binding}) (*object)["metadata"].erase("ownerReferences");
+  for (Json* object : {&policy.policy, &policy.binding}) (*object)["metadata"].erase("annotations");
+  return policy;
+}
+
+// No selector tells a region's volumes from others, so missing parameters would deny all of them. If the namespaces
+// do not fit into the policy, it fails open instead, and the audit reports what got in.
+Policy VolumePolicyOf(const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
+                      const PolicyContext& context) {
+  Json parameters = {{"spec", Json::object()}};
+  if (context.governed) {
+    Json& namespaces = parameters["spec"]["namespaces"] = Json::object();
+    for (const std::string& name : *context.governed) namespaces[name] = true;
+  }
+  Policy policy = InlinedPolicyOf(RequestsOf(Gate::kVolumes), rules, region, context, parameters);
+  if (policy.policy["spec"].contains("paramKind")) policy.policy["spec"]["failurePolicy"] = "Ignore";
   return policy;
 }
 
@@ -91,6 +105,8 @@ std::vector<Policy> PoliciesOf(const std::vector<Rule>& rules, const api::Sovere
     if (here.empty()) continue;
     if (static_cast<Gate>(k) == Gate::kIdentity)
       std::ranges::move(IdentityPoliciesOf(here, region, context), std::back_inserter(policies));
+    else if (static_cast<Gate>(k) == Gate::kVolumes)
+      policies.push_back(VolumePolicyOf(here, region, context));
     else
       policies.push_back(PolicyOf(RequestsOf(static_cast<Gate>(k)), here, region, context));
     if (const auto expiry = std::ranges::find(here, std::string_view(kTokenExpiryRule), &Rule::id);
@@ -139,6 +155,7 @@ std::optional<Policy> RegistrationPolicyOf(const api::SovereignRegion& region, c
   const auto places = context.rules.places.value_or(RulePlacesOf(region, nullptr));
   policy.binding["spec"]["matchResources"]["objectSelector"]["matchExpressions"] =
       Json::array({at(api::kTopologyRegion, places.regions), at(api::kTopologyZone, places.zones)});
+  policy.policy["spec"]["matchConstraints"].update(policy.binding["spec"]["matchResources"]);
   return policy;
 }
 

@@ -29,6 +29,7 @@ struct Policy {
 struct PolicyContext {
   RuleContext rules;
   std::string own_namespace;
+  std::optional<std::vector<std::string>> governed{};  // the region's namespaces, if known
 
   // For the operator that the server knows by this name; a service account tells the namespace, any other user none.
   static PolicyContext Of(const std::string& operator_user);
@@ -81,7 +82,9 @@ std::optional<Policy> RegistrationMutationOf(const api::SovereignRegion& region)
 std::optional<Policy> RegistrationPolicyOf(const api::SovereignRegion& region, const PolicyContext& context);
 // What gives a node that joins the taint of those outside, in a region that taints them: until the operator has looked
 // at it, nothing is placed there, also where no operator runs. In every mode, as the taint itself.
-std::optional<Policy> NodeMutationOf(const api::SovereignRegion& region);
+// But a node at one of the region's locations, or one that waits for the cloud
+// controller, is not tainted: in a cluster without nodes, the platform must start before the operator can.
+std::optional<Policy> NodeMutationOf(const api::SovereignRegion& region, const PolicyContext& context = {});
 // What gives a namespace that is made in a region that enforces the region's level of Pod Security, where it has none,
 // and the record that it is the operator's, who takes it off one day: pods are held to it also where no operator runs.
 std::optional<Policy> NamespaceMutationOf(const api::SovereignRegion& region, const PolicyContext& context);

@@ -5,6 +5,7 @@
 
 #include "operator/api/gate_object.h"
 #include "operator/rules/cel.h"
+#include "operator/rules/inline_parameters.h"
 #include "operator/rules/validations.h"
 
 namespace rempart::rules {
@@ -50,14 +51,7 @@ Json Actions(api::RegionRules::Enforcement enforcement) {
 Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& region) {
   Json metadata = {{"name", name},
                    {"labels", {{api::kManagedByLabel, "rempart"}, {api::kRegionLabel, region.meta.key.name}}}};
-  if (!region.meta.uid.empty()) {
-    metadata["ownerReferences"] = Json::array({{{"apiVersion", api::kRegions.ApiVersion()},
-                                                {"kind", api::kRegions.kind},
-                                                {"name", region.meta.key.name},
-                                                {"uid", region.meta.uid},
-                                                {"controller", true},
-                                                {"blockOwnerDeletion", true}}});
-  }
+  if (!region.meta.uid.empty()) metadata["annotations"][std::string(api::kRegionUidAnnotation)] = region.meta.uid;
   return metadata;
 }
 
@@ -77,10 +71,17 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
   Json binding = {{"policyName", name}, {"validationActions", Actions(mode)}};
   if (Json match = MatchResources(requests, region, context); !match.is_null()) binding["matchResources"] = match;
   if (with_parameters) {
+    // If it cannot find the parameters' kind, as after its restart, the API server denies all that the policy matches,
+    // before it reads the binding (k8s.io/apiserver, plugin/policy/validating/dispatcher.go).
+    if (binding.contains("matchResources")) spec["matchConstraints"].update(binding["matchResources"]);
     spec["paramKind"] = {{"apiVersion", api::kPerimeterParameters.ApiVersion()},
                          {"kind", api::kPerimeterParameters.kind}};
     binding["paramRef"] = {{"name", region.meta.key.name}, {"parameterNotFoundAction", enforces ? "Deny" : "Allow"}};
   }
+  return PolicyWithBinding(name, region, std::move(spec), std::move(binding));
+}
+
+Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& region, Json spec, Json binding) {
   const auto object = [&](const kube::Resource& resource, Json of) {
     return Json{{"apiVersion", resource.ApiVersion()},
                 {"kind", resource.kind},
@@ -89,6 +90,18 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
   };
   return {name, object(api::kAdmissionPolicies, std::move(spec)),
           object(api::kAdmissionPolicyBindings, std::move(binding))};
+}
+
+Policy InlinedPolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules,
+                       const api::SovereignRegion& region, const PolicyContext& context, const Json& parameters) {
+  std::vector<Rule> inlined;
+  std::vector<const Rule*> pointers;
+  inlined.reserve(rules.size());
+  for (const Rule* rule : rules) {
+    inlined.emplace_back(*rule).holds = InlineParameters(rule->holds, parameters).value_or(rule->holds);
+    pointers.push_back(&inlined.back());
+  }
+  return PolicyOf(requests, pointers, region, context);
 }
 
 Json OfNoWorkload() {

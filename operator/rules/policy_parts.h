@@ -9,12 +9,19 @@
 
 namespace rempart::rules {
 
-// Returns the metadata of an object that the region owns.
+// Returns the metadata of an object that the operator manages for the region.
 Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& region);
+
+// Returns a ValidatingAdmissionPolicy and its binding with these specs.
+Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& region, Json spec, Json binding);
 
 // Returns a ValidatingAdmissionPolicy that applies `rules` to `requests`, and its binding.
 Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
                 const PolicyContext& context);
+
+// Like PolicyOf, with the values of `parameters` written into the policy where they fit.
+Policy InlinedPolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules,
+                       const api::SovereignRegion& region, const PolicyContext& context, const Json& parameters);
 
 // Returns an object selector that leaves out what belongs to a TenantWorkload.
 Json OfNoWorkload();

@@ -6,6 +6,7 @@
 #include <functional>
 #include <nlohmann/json.hpp>
 
+#include "operator/cache/disruptions.h"
 #include "operator/workload/child.h"
 #include "operator/workload/field_ownership.h"
 #include "operator/workload/full_zone.h"
@@ -13,7 +14,6 @@
 #include "operator/workload/try_pods.h"
 #include "src/base/log.h"
 #include "src/kube/apply.h"
-#include "src/kube/evict.h"
 #include "src/kube/list_one.h"
 #include "src/kube/status.h"
 
@@ -417,7 +417,8 @@ std::optional<Duration> WorkloadReconciler::ReplaceLeftBehind(const WorkloadObse
   if (!observed.child || !IsChildOf(*observed.child, *observed.workload)) return std::nullopt;
   LeftBehind found = FindLeftBehind(*observed.child, observed.pods, clock_.Now());
   for (const auto& pod : found.pods) {
-    const auto reply = api_.Do(kube::Eviction(pod->meta.key, pod->meta.uid), context.stop());
+    const auto reply = cache::EvictPod(caches_, api_, {pod->meta, observed.region_name}, clock_.Now(), context.stop());
+    if (reply && !*reply) return cache::kFrozenRetry;
     const std::string name = pod->meta.key.ToString();
     if (!reply && (reply.error().kind == ErrorKind::kNotFound || reply.error().kind == ErrorKind::kConflict)) continue;
     if (!reply) {

@@ -141,6 +141,24 @@ alerts:
     quiet:
     - operator-0 rempart_region_nodes{region="france",state="qualified"}: _x20 3x70
       operator-0 rempart_region_nodes{region="france",state="outside"}: _x20 0x70
+  RempartLossHeld:
+    fires:
+    - operator-0 rempart_region_held_nodes{region="france"}: 0+0x5 3x70 # and no other alert on the same cause
+      operator-0 rempart_region_nodes{region="france",state="qualified"}: 3x5 0x70
+      operator-0 rempart_region_pods_outside{region="france"}: 0+0x5 6x70
+    quiet:
+    - operator-0 rempart_region_held_nodes{region="france"}: 0+0x90
+  RempartRegionPaused:
+    fires:
+    - operator-0 rempart_region_pause_end_timestamp_seconds{region="france"}: 0+0x5 14400x70
+      operator-0 rempart_region_enforcing{region="france"}: 1x5 0x70
+    quiet:
+    - operator-0 rempart_region_pause_end_timestamp_seconds{region="france"}: 0+0x90
+  RempartPauseEnding:
+    fires:
+    - operator-0 rempart_region_pause_end_timestamp_seconds{region="france"}: 0+0x5 600x70
+    quiet:
+    - operator-0 rempart_region_pause_end_timestamp_seconds{region="france"}: 0+0x90
   RempartNoQualifiedNodes:
     fires:
     - operator-0 rempart_region_nodes{region="france",state="qualified"}: 3x5 0x70

@@ -35,10 +35,6 @@
   resources: [tenantworkloads/finalizers, sovereignregions/finalizers]
   verbs: [update]
   reason: asked of whoever sets an owner reference with blockOwnerDeletion, by the admission plugin OwnerReferencesPermissionEnforcement
-- group: rempart.dev
-  resources: [perimeterparameters]
-  verbs: [delete]
-  reason: asked by the same plugin of whoever puts back an owner reference that somebody took off
 
 - group: rempart.dev
   resources: [supportaccesses/status]

@@ -22,6 +22,8 @@ def test_cordoned_pods_survive_a_kubelet_restart(cluster: RealCluster, api: Api,
     # Not by the node's zone label, which the kubelet sets again when it starts.
     elsewhere = [{"region": node.region, "zones": ["fr-par-2"], "country": "FR"}]
     api.patch("SovereignRegion", "france", {"spec": {"hosting": {"onLoss": {"action": "Cordon", "gracePeriod": "0s"}, "locations": elsewhere}}})
+    api.wait_for_condition("SovereignRegion", "france", "LossHeld")
+    cluster.rempart("confirm-loss", "france", "--yes")
     api.wait_for_field("Node", node.name, "spec.unschedulable", True)
 
     node.stop("kubelet")

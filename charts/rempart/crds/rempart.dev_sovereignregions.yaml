@@ -407,6 +407,10 @@ spec:
                         - Evict
                         - Cordon
                         type: string
+                      confirmedUntil:
+                        description: Confirms the held loss of the nodes that were lost up to this time. Copy it from status.hold.lastLoss, or run kubectl rempart confirm-loss. It has no effect while it is in the future.
+                        format: date-time
+                        type: string
                       deadline:
                         default: 10m
                         description: How long after the loss PodDisruptionBudgets are honored. Remaining pods are then deleted.
@@ -419,6 +423,12 @@ spec:
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
+                      holdBelowPercent:
+                        description: A mass loss is held until an admin confirms it, if fewer than this percentage of the region's nodes of the last 24 hours still qualify. Nodes that have moved are never held. 50 if unset; 0 holds nothing.
+                        format: int32
+                        maximum: 100
+                        minimum: 0
+                        type: integer
                     type: object
                     x-kubernetes-validations:
                     - fieldPath: .deadline
@@ -747,6 +757,32 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                 type: object
+              pause:
+                description: An emergency pause, set by kubectl rempart pause. Nothing is evicted or rolled out, most rules only warn, and lost nodes serve as before. The operator removes it when it expires. Do not commit it to Git.
+                properties:
+                  reason:
+                    description: Why, for the status and the report.
+                    maxLength: 256
+                    minLength: 1
+                    type: string
+                  since:
+                    description: When the pause began.
+                    format: date-time
+                    type: string
+                  until:
+                    description: When the pause ends.
+                    format: date-time
+                    type: string
+                required:
+                - since
+                - until
+                - reason
+                type: object
+                x-kubernetes-validations:
+                - fieldPath: .until
+                  message: until must be after since, by at most 7 days
+                  reason: FieldValueInvalid
+                  rule: self.since < self.until && self.until - self.since <= duration('168h')
               podSecurity:
                 default: Restricted
                 description: 'The Pod Security admission level of the region''s namespaces, set through their pod-security.kubernetes.io/ labels: audit in Audit mode, also warn in Warn mode, also enforce in Enforce mode. Unmanaged leaves these labels alone.'
@@ -1220,6 +1256,18 @@ spec:
                     x-kubernetes-list-type: set
                   refused:
                     description: Probes that were denied, each by the expected rule.
+                    format: int32
+                    type: integer
+                type: object
+              hold:
+                description: A mass loss of nodes that waits for an admin. Absent if there is none.
+                properties:
+                  lastLoss:
+                    description: The value of spec.hosting.onLoss.confirmedUntil that confirms this loss.
+                    format: date-time
+                    type: string
+                  nodes:
+                    description: How many lost nodes keep their pods.
                     format: int32
                     type: integer
                 type: object

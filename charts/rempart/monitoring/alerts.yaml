@@ -64,10 +64,17 @@ nodes:
   severity: warning
   summary: The operator reports no SovereignRegion.
   description: There is no region, or the operator cannot load its caches. The alerts on nodes, admission and violations have no data.
+- alert: RempartLossHeld
+  expr: max by (region) (rempart_region_held_nodes{<operator>}) > 0
+  for: 1m
+  severity: critical
+  summary: A mass loss of nodes waits for an admin.
+  description: "{{ $value }} nodes of region {{ $labels.region }} no longer qualify. Their pods still run, but cannot use keys or be replaced."
 - alert: RempartNoQualifiedNodes
   expr: >-
     max by (region) (rempart_region_nodes{<operator>, state="qualified"}) == 0
     unless max by (region) (rempart_region_namespaces{<operator>} + rempart_region_workloads{<operator>}) == 0
+    unless max by (region) (rempart_region_held_nodes{<operator>}) > 0
   for: 5m
   severity: critical
   summary: A region has no qualified node.
@@ -85,6 +92,7 @@ nodes:
   expr: >-
     max by (region) (rempart_region_pods_outside{<operator>}) > 0
     and max by (region) (rempart_region_enforcing{<operator>}) == 1
+    unless max by (region) (rempart_region_held_nodes{<operator>}) > 0
   for: 15m
   severity: critical
   summary: Pods run outside a region that enforces.
@@ -104,10 +112,23 @@ nodes:
   description: Attest {{ $value }} nodes again. Where attestation is required, their pods are evicted after expiry.
 
 admission:
+- alert: RempartRegionPaused
+  expr: max by (region) (rempart_region_pause_end_timestamp_seconds{<operator>}) - time() > 900
+  for: 1m
+  severity: warning
+  summary: A region is paused.
+  description: Nothing is evicted or rolled out in region {{ $labels.region }}, and most rules only warn.
+- alert: RempartPauseEnding
+  expr: (max by (region) (rempart_region_pause_end_timestamp_seconds{<operator>}) > 0) - time() <= 900
+  for: 1m
+  severity: warning
+  summary: A region's pause ends within 15 minutes, or is overdue.
+  description: Denials and evictions resume in region {{ $labels.region }}, unless you extend the pause.
 - alert: RempartRegionLeftEnforce
   expr: >-
     max by (region) (rempart_region_enforcing{<operator>}) == 0
     and max by (region) (max_over_time(rempart_region_enforcing{<operator>}[1h])) == 1
+    unless max by (region) (rempart_region_pause_end_timestamp_seconds{<operator>}) > 0
   for: 5m
   severity: critical
   summary: A region was switched from Enforce to Warn or Audit.
@@ -118,6 +139,7 @@ admission:
     max by (region) (max_over_time(rempart_region_enforcing{<operator>}[5m])) == 0
     unless (time() - max by (region) (max_over_time(rempart_region_created_timestamp_seconds{<operator>}[5m])) < 7 * 86400
     unless max by (region) (max_over_time(rempart_region_enforcing{<operator>}[7d])) == 1)
+    unless max by (region) (rempart_region_pause_end_timestamp_seconds{<operator>}) > 0
   for: 1h
   severity: warning
   summary: A region is in Warn or Audit mode.

@@ -69,6 +69,11 @@ seccompProfile: {type: RuntimeDefault}
 {{- if not (or (omit (.nodeSelector | default dict) "kubernetes.io/os" "kubernetes.io/arch") (.affinity).nodeAffinity) }}true{{ end -}}
 {{- end -}}
 
+{{/* Takes a list of tolerations, and adds the one for nodes outside all regions. */}}
+{{- define "rempart.toleratingOutside" -}}
+{{- append (. | default list) (dict "key" "rempart.dev/outside" "operator" "Exists" "effect" "NoSchedule") | uniq | toYaml -}}
+{{- end -}}
+
 {{/* A pod's scheduling fields, from the same dict. The region is only preferred, because the operator must run to label its nodes. */}}
 {{- define "rempart.placement" -}}
 {{- $fields := deepCopy . -}}
@@ -77,7 +82,7 @@ seccompProfile: {type: RuntimeDefault}
 {{- $notLost := dict "key" "rempart.node-restriction.kubernetes.io/lost-region" "operator" "DoesNotExist" -}}
 {{- $term := dict "weight" 100 "preference" (dict "matchExpressions" (list $inside $notLost)) -}}
 {{- $_ := set $fields "affinity" (set ($fields.affinity | default dict) "nodeAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list $term))) -}}
-{{- $_ = set $fields "tolerations" (append (.tolerations | default list) (dict "key" "rempart.dev/outside" "operator" "Exists" "effect" "NoSchedule") | uniq) -}}
+{{- $_ = set $fields "tolerations" (include "rempart.toleratingOutside" .tolerations | fromYamlArray) -}}
 {{- end -}}
 {{- range $field, $value := . -}}
 {{- if not (get $fields $field) }}{{ $_ := unset $fields $field }}{{ end -}}

@@ -3,6 +3,8 @@
 {{- $login := .Values.operator.registryLoginSecretName }}
 {{- $tokens := .Values.operator.serviceTokensSecretName }}
 {{- $placement := pick .Values "nodeSelector" "tolerations" "affinity" }}
+{{- /* Only the operator removes that taint, so it must be able to start where all nodes have it. */}}
+{{- $_ := set $placement "tolerations" (include "rempart.toleratingOutside" .Values.tolerations | fromYamlArray) }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

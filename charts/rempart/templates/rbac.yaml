@@ -8,8 +8,8 @@ metadata:
   labels:
     {{- include "rempart.labels" . | nindent 4 }}
 rules:
-# Regions: the finalizer that holds one in use, and its status. The right on the subresource finalizers is what owner
-# references of the gate to its region ask for, since they have blockOwnerDeletion.
+# Regions: the finalizer that holds one in use, the end of a pause, and its status. During an upgrade, the older operator
+# needs the subresource finalizers for its owner references.
 - apiGroups: [rempart.dev]
   resources: [sovereignregions]
   verbs: [list, watch, patch]

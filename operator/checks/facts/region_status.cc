@@ -160,6 +160,10 @@ RegionStatus ReadRegionStatus(const Json& object) {
   });
   region.workloads = CountAt(status, "workloads");
   region.pods_outside = CountAt(status, "podsOutside").value_or(0);
+  region.held_nodes = CountAt(MemberOrNull(status, "hold"), "nodes").value_or(0);
+  region.last_loss = BoundedTextAt(MemberOrNull(status, "hold"), "lastLoss");
+  region.paused_until = BoundedTextAt(MemberOrNull(spec, "pause"), "until");
+  region.pause_reason = BoundedTextAt(MemberOrNull(spec, "pause"), "reason", kText);
   region.operator_namespace = BoundedTextAt(namespaces, "operator");
   ReadChecks(MemberOrNull(status, "checks"), region);
   return region;

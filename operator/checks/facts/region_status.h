@@ -48,7 +48,10 @@ struct RegionStatus {
   std::vector<std::pair<std::string, std::string>> mislabelled;  // a namespace, and the region that its label names
   std::optional<std::uint64_t> workloads;
   std::uint64_t pods_outside = 0;
-  std::string operator_namespace;  // "" if the operator runs outside the cluster
+  std::uint64_t held_nodes = 0;
+  std::string last_loss;                   // of the held nodes
+  std::string paused_until, pause_reason;  // from the spec; "" without a pause
+  std::string operator_namespace;          // "" if the operator runs outside the cluster
 
   // status.checks: the operator's heartbeat, and its own verdicts by check.
   struct CheckEntry {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/cli/common/field_managers.h"
+#include "operator/cli/enforce/edit_preview.h"
 #include "operator/cli/enforce/impact.h"
 #include "operator/cli/status/status.h"
 #include "src/base/json_members.h"
@@ -155,9 +156,16 @@ CLI::App* AddEnforceCommand(CLI::App& app, EnforceArguments& arguments) {
       "Exit status: 0 if the region enforces (with --dry-run: if the list is empty), 1 if not, 2 on an error.\n"
       "\n"
       "  kubectl rempart enforce france --dry-run\n"
+      "  kubectl rempart enforce france --dry-run -f rempart-values.yaml\n"
       "  kubectl rempart enforce france");
   enforce->add_option("REGION", arguments.region, "The SovereignRegion")->required();
-  enforce->add_flag("--dry-run", arguments.dry_run, "Print the list, and change nothing");
+  auto* dry_run = enforce->add_flag("--dry-run", arguments.dry_run, "Print the list, and change nothing");
+  enforce
+      ->add_option(
+          "-f,--filename", arguments.files,
+          "Preview an edit instead: manifests of the region or its profile, or the chart's values; - is standard input")
+      ->allow_extra_args(false)
+      ->needs(dry_run);
   enforce->add_flag("-y,--yes", arguments.yes, "Switch even if the list is not empty");
   enforce->add_flag("--all", arguments.all, "Print the whole list, not only its first 50 entries");
   enforce->add_option("--timeout", arguments.timeout, "How long to wait for the operator, before and after the switch")
@@ -168,6 +176,8 @@ CLI::App* AddEnforceCommand(CLI::App& app, EnforceArguments& arguments) {
 CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps) {
   const auto timeout = ParseDuration(arguments.timeout);
   if (!timeout) return Unusable("--timeout: " + timeout.error().message);
+  if (!arguments.files.empty())
+    return PreviewEdit(arguments, deps, arguments.all ? std::numeric_limits<int>::max() : kMaxEntries);
   const auto evaluated = Evaluate(arguments, *timeout, deps);
   if (!evaluated) return Unusable(evaluated.error().message);
   deps.show(evaluated->text);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include <vector>
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/common/layout.h"
 #include "src/base/clock.h"
@@ -22,6 +23,7 @@ struct EnforceArguments {
   std::string region;
   bool dry_run = false, yes = false, all = false;
   std::string timeout = "2m";
+  std::vector<std::string> files{};  // an edit to preview
 };
 CLI::App* AddEnforceCommand(CLI::App& app, EnforceArguments& arguments);
 
@@ -32,6 +34,7 @@ struct EnforceDeps {
   std::function<void(const std::string& text)> show;                        // at once, on standard output
   std::function<std::optional<bool>(const std::string& question)> confirm;  // nothing: nobody can be asked
   Page page;
+  std::function<Result<std::string>()> read_stdin{};
 };
 // Exit code 0: the region enforces; with --dry-run, nothing would be denied or evicted. 1: not so. 2: an error.
 CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps);

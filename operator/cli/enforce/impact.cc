@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <ranges>
 
+#include "operator/checks/context.h"
+#include "operator/perimeter/gate/guard_plan.h"
 #include "operator/rules/pod_security.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
@@ -50,8 +52,44 @@ std::string OnNodes(const std::map<std::string, std::size_t>& pods_by_node) {
   return fmt::format("{} on {}", Counted(pods, "pod"), fmt::join(nodes, ", "));
 }
 
+// Returns the egress rules of the region's default-deny NetworkPolicy; null if it has none.
+Json EnforcedEgress(const api::SovereignRegion& region) {
+  const auto& rules = region.rules;
+  if (rules.enforcement != api::RegionRules::Enforcement::kEnforce || !rules.network || !rules.network->egress)
+    return {};
+  return perimeter::NetworkPolicyOf(region, "")["spec"]["egress"];
+}
+
+std::vector<std::string> RisksOfEdit(const audit::AuditTarget& before, const audit::AuditTarget& after) {
+  std::vector<std::string> risks, leaving;
+  std::ranges::set_difference(before.namespaces.governed, after.namespaces.governed, std::back_inserter(leaving));
+  if (!leaving.empty())
+    risks.push_back(fmt::format("{} would leave the region: {}.", Counted(leaving.size(), "namespace"),
+                                checks::Examples(leaving, kMaxNamed)));
+  const auto mode = after.region->rules.enforcement;
+  if (before.region->rules.enforcement == api::RegionRules::Enforcement::kEnforce &&
+      mode != before.region->rules.enforcement)
+    risks.push_back(fmt::format("The region would stop enforcing: spec.enforcement is {}.", api::NameOf(mode)));
+  const Json allowed = EnforcedEgress(*before.region), allows = EnforcedEgress(*after.region);
+  const auto stays = [&](const Json& rule) { return std::find(allows.begin(), allows.end(), rule) != allows.end(); };
+  if (!allows.is_null() && (allowed.is_null() || !std::ranges::all_of(allowed, stays) ||
+                            !std::ranges::includes(before.namespaces.governed, after.namespaces.governed)))
+    risks.emplace_back("The default-deny NetworkPolicy may block traffic that flows today: check spec.network.egress.");
+  return risks;
+}
+
 std::string Omitted(std::size_t all, std::size_t shown) {
   return all > shown ? fmt::format("  and {} more: --all lists them\n", all - shown) : "";
+}
+
+std::string DescribeLost(const Impact::Edit& edit, const Page& page, std::size_t max_entries) {
+  std::string text;
+  for (const auto& [node, loss] : edit.lost | std::views::take(static_cast<std::ptrdiff_t>(max_entries)))
+    text += Wrapped("  ", Printable(node + ": " + loss.why, kMaxMessageBytes), 4, page.width);
+  text += Omitted(edit.lost.size(), max_entries);
+  if (edit.held)
+    text += "  This mass loss would be held until an admin confirms it, but keys would be denied there at once.\n";
+  return text;
 }
 
 }  // namespace
@@ -116,15 +154,17 @@ bool Impact::Evicts() const { return target_.region->on_loss == api::SovereignRe
 
 std::vector<std::string> Impact::Risks() const {
   std::vector<std::string> risks;
+  if (edit_ != nullptr) risks = RisksOfEdit(edit_->before, target_);
   if (setup_.qualified_nodes.empty()) risks.emplace_back("The region has no qualified node: no pod could start.");
   const auto& network = target_.region->rules.network;
-  if (network && network->egress && !target_.namespaces.governed.empty())
+  if (edit_ == nullptr && network && network->egress && !target_.namespaces.governed.empty())
     risks.push_back(fmt::format(
         "{} would get a default-deny NetworkPolicy. Traffic cannot be evaluated: check spec.network.egress, and that "
         "tenants' policies admit your ingress controller.",
         Counted(target_.namespaces.governed.size(), "namespace")));
   // Correcting such a label afterwards would enforce the namespace without this check.
-  const auto& mislabelled = target_.namespaces.mislabelled;
+  const auto mislabelled =
+      edit_ == nullptr ? target_.namespaces.mislabelled : std::vector<perimeter::MislabelledNamespace>();
   for (const auto& [name, label] : mislabelled | std::views::take(kMaxNamed))
     risks.push_back(
         fmt::format("Not evaluated: namespace {} has the label rempart.dev/region={}, but no such region selects it.",
@@ -135,13 +175,18 @@ std::vector<std::string> Impact::Risks() const {
   return risks;
 }
 
-bool Impact::IsEmpty() const { return denied_.empty() && later_.empty() && outside_.empty() && Risks().empty(); }
+bool Impact::IsEmpty() const {
+  return denied_.empty() && later_.empty() && outside_.empty() && Risks().empty() &&
+         (edit_ == nullptr || edit_->lost.empty());
+}
 
 std::string Impact::Describe(const Page& page, std::size_t max_entries) const {
   const auto heading = [&](std::string_view text) { return "\n" + Painted(Ink::kStrong, text, page.color) + "\n"; };
   std::string text = fmt::format("Region {}: evaluated {} in {}, with {}.\n", target_.region->meta.key.name,
                                  Counted(objects_, "object"), Counted(target_.namespaces.governed.size(), "namespace"),
                                  Counted(setup_.qualified_nodes.size(), "qualified node"));
+  if (edit_ != nullptr && !edit_->lost.empty())
+    text += heading("Nodes that would be lost:") + DescribeLost(*edit_, page, max_entries);
   if (!outside_.empty())
     text += heading(Evicts() ? "Would be evicted from nodes outside the region:"
                              : "Would stay outside the region (spec.hosting.onLoss.action: Cordon):");
@@ -160,7 +205,7 @@ std::string Impact::Describe(const Page& page, std::size_t max_entries) const {
   text += DescribeDenied(later_, page, max_entries);
 
   const std::vector<std::string> risks = Risks();
-  if (!risks.empty()) text += heading("Check before you switch:");
+  if (!risks.empty()) text += heading(edit_ == nullptr ? "Check before you switch:" : "Check before you apply it:");
   for (const std::string& risk : risks) text += Wrapped("  ", risk, 4, page.width);
   if (IsEmpty()) text += "Nothing would be denied or evicted.\n";
 

@@ -1,4 +1,5 @@
-// Computes how switching a region to Enforce would affect existing objects. Pure; an Impact belongs to one thread.
+// Computes how switching a region to Enforce, or editing it, would affect existing objects. Pure; an Impact belongs to
+// one thread.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +15,18 @@ namespace rempart::cli {
 
 class Impact {
  public:
-  // Both must outlive this object.
-  Impact(const audit::AuditTarget& target, const audit::AuditSetup& setup) : target_(target), setup_(setup) {}
+  struct Edit {
+    struct LostNode {
+      std::string region, why;
+    };
+    audit::AuditTarget before;
+    std::map<std::string, LostNode> lost{};  // by name
+    bool held = false;                       // the operator would hold this loss
+  };
+
+  // All must outlive this object. Without `edit`, the change is the switch to Enforce.
+  Impact(const audit::AuditTarget& target, const audit::AuditSetup& setup, const Edit* edit = nullptr)
+      : target_(target), setup_(setup), edit_(edit) {}
 
   // As a Tally::Observer. Pods count under the workload that owns them.
   void Add(const kube::Resource& resource, const Json& object, const std::vector<rules::Violation>& violations);
@@ -45,6 +56,7 @@ class Impact {
 
   const audit::AuditTarget& target_;
   const audit::AuditSetup& setup_;
+  const Edit* edit_;
   std::vector<rules::Rule> namespace_rules_;  // built when first needed
   std::size_t objects_ = 0;
   std::map<std::string, Denied> denied_;       // by workload or object: "Deployment acme/web"

@@ -42,6 +42,7 @@ std::optional<std::string> RegionProblem(const checks::RegionView& region, const
   const auto is_violated = [&](std::string_view id) {
     return checks::VerdictOf(verdicts, id).result() == checks::CheckResult::kViolated;
   };
+  if (region.spec.pause || region.status.held_nodes > 0) return checks::VerdictOf(verdicts, "region").message();
   if (!region.status.IsReady()) return page.Say("The region needs attention.", "La région demande de l'attention.");
   for (const char* id : {"operator", "admission-policies", "namespaces"})
     if (const auto& verdict = checks::VerdictOf(verdicts, id); !verdict.holds()) return verdict.message();

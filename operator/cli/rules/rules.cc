@@ -250,12 +250,14 @@ std::vector<std::string> NodesIn(const Json& parameters) {
 }
 
 Json ListPolicies(const std::vector<api::SovereignRegion>& regions, const QualifiedNodes& nodes,
-                  const RegionPlaces& places, const rules::PolicyContext& context, bool mutates) {
+                  const RegionPlaces& places, const rules::PolicyContext& context, bool mutates,
+                  const GovernedNamespaces& governed) {
   Json items = Json::array();
   for (api::SovereignRegion region : regions) {
     rules::PolicyContext its_context = ContextOf(region, places, context);
     its_context.rules.other_regions = OthersHaveNodes(region, regions, nodes);
-    region.meta.uid.clear();  // an owner reference would name it
+    if (governed) its_context.governed = governed(region.meta.key.name);
+    region.meta.uid.clear();  // an annotation would name it
     if (const auto its = nodes.find(region.meta.key.name); its != nodes.end())
       items.push_back(rules::ParametersOf(region, its->second));
     for (auto& [name, policy, binding] : rules::PoliciesOf(region, its_context)) {

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include <functional>
+#include <optional>
 #include "operator/api/sovereign_region.h"
 #include "operator/cli/manifests/check.h"
 #include "operator/cli/manifests/check_output.h"
@@ -18,11 +20,14 @@ namespace rempart::cli {
 // Those that a PerimeterParameters object names.
 std::vector<std::string> NodesIn(const Json& parameters);
 
+// Returns a region's namespaces, if they can be read.
+using GovernedNamespaces = std::function<std::optional<std::vector<std::string>>(const std::string& region)>;
 // The policies, bindings and parameters that the operator keeps for these regions, as one List that kubectl takes,
 // without what only the server knows (uids). The parameters of a region whose nodes are not known are left out: without
 // nodes, they would let nothing be bound. `mutates`: the server serves MutatingAdmissionPolicy in v1.
 Json ListPolicies(const std::vector<api::SovereignRegion>& regions, const QualifiedNodes& nodes,
-                  const RegionPlaces& places, const rules::PolicyContext& context, bool mutates);
+                  const RegionPlaces& places, const rules::PolicyContext& context, bool mutates,
+                  const GovernedNamespaces& governed = {});
 
 // What the API server writes into objects that name no class, since the cluster has a default one; "" where it has
 // none.

@@ -126,6 +126,9 @@ void Title(const RegionStatus& region, bool stale, Lines& page, WallTime now) {
   std::string text = " ";
   if (!region.country.empty()) text += fmt::format("({}) ", region.country);
   const std::string name = "Region " + region.name + " ";
+  if (!region.paused_until.empty())
+    text +=
+        fmt::format("{} until {} ({}); ", page.Paint(Ink::kBad, "PAUSED"), region.paused_until, region.pause_reason);
   if (!region.there) return page.Title(name, text + "not Ready: no operator has reconciled it yet");
   if (stale) {
     text += page.Paint(Ink::kBad, "unknown") + ": the operator has no current heartbeat, so what follows may be stale";
@@ -167,7 +170,9 @@ void Nodes(const RegionStatus& region, Lines& page) {
 void Gate(const RegionStatus& region, Lines& page, WallTime now) {
   const auto& tested = region.self_tested;
   std::string text = region.enforcement + ": ";
-  if (!tested) {
+  if (!region.paused_until.empty()) {
+    text += "paused, so most rules only warn; to end the pause, run: kubectl rempart resume " + region.name;
+  } else if (!tested) {
     text += "no self-test result";
   } else if (tested->status == "True") {
     text += "self-test passed";
@@ -251,7 +256,7 @@ nlohmann::ordered_json RegionJson(const RegionStatus& region, const checks::Verd
   const auto violations = region.audit_outdated && region.violations == 0U ? std::nullopt : region.violations;
   return {{"name", region.name},
           {"country", region.country},
-          {"isReady", region.IsReady() && !IsStale(verdicts)},
+          {"isReady", region.IsReady() && !IsStale(verdicts) && region.paused_until.empty()},
           {"current", region.current},
           {"deleting", region.deleting},
           {"ready", ConditionJson(region.ready)},
@@ -282,6 +287,10 @@ nlohmann::ordered_json RegionJson(const RegionStatus& region, const checks::Verd
             {"inNoRegion", NumberJson(region.in_no_region)},
             {"namesInNoRegion", region.names_in_no_region},
             {"mislabelled", mislabelled}}},
+          {"heldNodes", region.held_nodes},
+          {"pause", region.paused_until.empty()
+                        ? OrderedJson()
+                        : OrderedJson{{"until", region.paused_until}, {"reason", region.pause_reason}}},
           {"workloads", NumberJson(region.workloads)},
           {"attestationsExpiring", ConditionJson(region.expiring)},
           {"checks", ChecksJson(verdicts)}};

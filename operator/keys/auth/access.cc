@@ -297,7 +297,8 @@ std::optional<Refusal> EvaluateUse(const Session& session, const std::string& na
                                     "celui de l'autre région",
                                     full_name, region, rules.region)));
   }
-  if (!snapshot.node || snapshot.node->region != region) return NodeOutside(snapshot, region);
+  if (!snapshot.node || (snapshot.node->region != region && !snapshot.AllowedByPause(region)))
+    return NodeOutside(snapshot, region);
   if (!key.Usable()) {
     return Refuse(Reason::kKeyInvalid,
                   Error::Denied(Say(language, "the TenantKey {} cannot be used: {}",

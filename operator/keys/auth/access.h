@@ -58,6 +58,10 @@ struct AccessSnapshot {
   api::Language language = api::Language::kEnglish;
   WallTime now{};
   bool pod_may_lag = false;  // the login is new, and another replica may have seen the pod before this one
+  bool paused = false;       // the key service's region
+
+  // Whether only the pause lets the pod's node use the region's keys.
+  bool AllowedByPause(const std::string& region) const { return paused && node && node->lost_region == region; }
 };
 
 // How long a session outlives its pod's deletionTimestamp. The API server gives the pod's tokens the same time.

@@ -226,7 +226,10 @@ AccessSnapshot ClusterFacts::SnapshotFor(const Session& session, const std::stri
   snapshot.namespace_region = NamespaceRegion(session.ns);
   if (snapshot.pod && snapshot.key && !snapshot.key->AllowsAccount(snapshot.pod->service_account))
     snapshot.workload = WorkloadOfSession(session, *snapshot.pod);
-  if (const RegionPtr region = OwnRegion()) snapshot.language = region->language;
+  if (const RegionPtr region = OwnRegion()) {
+    snapshot.language = region->language;
+    snapshot.paused = api::IsPaused(region->pause, snapshot.now);
+  }
   return snapshot;
 }
 

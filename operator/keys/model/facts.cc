@@ -6,6 +6,7 @@
 
 #include "operator/api/decoded_text.h"
 #include "operator/api/names.h"
+#include "operator/api/node_marks.h"
 #include "operator/api/spec_reader.h"
 #include "operator/api/tenant_key.h"
 
@@ -99,7 +100,8 @@ Result<Node> DecodeNode(kube::View object) {
   const kube::View labels = object["metadata"]["labels"];
   node->region = KnownText(labels[api::kNodeRegionLabel]);
   // The node left the region, but keeps its labels for its running pods: see api::Node::keeps_labels.
-  if (node->region == KnownText(labels[api::kNodeLostRegionLabel])) node->region.clear();
+  if (node->region == KnownText(labels[api::kNodeLostRegionLabel])) node->region.swap(node->lost_region);
+  if (labels[api::kNodeLossLabel].Str() == api::kLossUnproven) node->lost_region.clear();
   return node;
 }
 
@@ -125,6 +127,7 @@ Result<Region> DecodeRegion(kube::View object) {
   if (!region) return region;
   const kube::View spec = object["spec"];
   if (spec["language"].Str() == "fr") region->language = api::Language::kFrench;
+  region->pause = api::ReadPause(spec);
   region->rate_limits = DecodeRateLimits(spec["tenantKeys"]["rateLimits"]);
   spec["tenantKeys"]["quotas"].ForEachElement([&](kube::View entry) {
     if (region->quotas.size() < kMaxQuotas)

@@ -13,6 +13,7 @@
 #include "operator/api/interned.h"
 #include "operator/api/language.h"
 #include "operator/api/names.h"
+#include "operator/api/pause.h"
 #include "src/base/result.h"
 #include "src/kube/decode.h"
 #include "src/kube/object.h"
@@ -52,7 +53,8 @@ Result<Pod> DecodePod(kube::View object);  // kNotFound for one that has ended
 
 struct Node {
   kube::Meta meta;
-  std::string region;  // from the node's labels; "" for none
+  std::string region;         // from the node's labels; "" for none
+  std::string lost_region{};  // has lost the node, which still has its labels, and serves it during a pause
 };
 Result<Node> DecodeNode(kube::View object);
 
@@ -101,6 +103,7 @@ struct Region {
   std::vector<NamespaceLimit> rate_limits;
   Duration destruction_delay = kDefaultDestructionDelay;
   std::vector<NamespaceQuota> quotas;
+  std::optional<api::Pause> pause{};
 };
 Result<Region> DecodeRegion(kube::View object);
 

@@ -82,6 +82,7 @@ class OperatorApp {
         support_(services_, gate_.identity()) {
     caches_.AddTo(watches_);
     if (!options.dry_run) AddChecksToRegions();
+    if (keys_) gate_.KeepKeyProtection();
     gate_.SetReleaseSource([this](const std::string& region) { return airlocks_.AdmissionOf(region); });
   }
 

@@ -45,6 +45,7 @@ int main(int argc, char** argv) {
   AccessReviewArguments review_arguments;
   InitArguments init_arguments;
   EnforceArguments enforce_arguments;
+  EmergencyArguments emergency_arguments;
   IdentityArguments identity_arguments;
   CLI::App app(
       "Set up and operate sovereign regions: data residency, local keys and staged updates. Start with `init`.",
@@ -60,6 +61,7 @@ int main(int argc, char** argv) {
   app.add_flag("-A,--all-namespaces", flags.all_namespaces, "Used by `access review` and `support list`");
   const auto* init = AddInitCommand(app, init_arguments);
   const auto* enforce = AddEnforceCommand(app, enforce_arguments);
+  AddEmergencyCommands(app, emergency_arguments);
   auto* explain = app.add_subcommand("explain", "Explain why a node qualifies or not, or what a rule requires");
   explain->require_subcommand(1);
   auto* explain_node =
@@ -112,6 +114,8 @@ int main(int argc, char** argv) {
 
   if (init->parsed()) return RunInitCommand(init_arguments, flags);
   if (enforce->parsed()) return RunEnforceCommand(enforce_arguments, flags);
+  if (emergency_arguments.action != EmergencyArguments::Action::kNone)
+    return RunEmergencyCommand(emergency_arguments, flags);
   if (explain_rule->parsed()) return RunExplainRuleCommand(rule, cel, region_file, flags);
   if (list_rules->parsed()) return RunRulesCommand(rules_format, region_file, flags);
   if (policies->parsed()) return RunPoliciesCommand(policies_arguments, flags);

@@ -89,6 +89,20 @@ CheckDeps MakeCheckDeps(Cluster& cluster, const GlobalFlags& flags) {
   return deps;
 }
 
+int RunOnRegion(const GlobalFlags& flags, const std::function<CommandResult(const EnforceDeps&)>& command) {
+  Cluster cluster;
+  if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
+    return Complain(connected.error());
+  SystemClock clock;
+  return Print(command({.api = cluster.api(),
+                        .now = [&] { return clock.Now(); },
+                        .pause = [&](Duration time) { clock.SleepFor(time, {}); },
+                        .show = [](const std::string& text) { Print({text}); },
+                        .confirm = Confirm,
+                        .page = PageOf(STDOUT_FILENO, kUsualWidth),
+                        .read_stdin = ReadAllStdin}));
+}
+
 int PrintText(const Result<std::string>& text) {
   if (!text) return Complain(text.error());
   std::fputs(text->c_str(), stdout);
@@ -110,16 +124,11 @@ int RunInitCommand(const InitArguments& arguments, const GlobalFlags& flags) {
 }
 
 int RunEnforceCommand(const EnforceArguments& arguments, const GlobalFlags& flags) {
-  Cluster cluster;
-  if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-    return Complain(connected.error());
-  SystemClock clock;
-  return Print(Enforce(arguments, {.api = cluster.api(),
-                                   .now = [&] { return clock.Now(); },
-                                   .pause = [&](Duration time) { clock.SleepFor(time, {}); },
-                                   .show = [](const std::string& text) { Print({text}); },
-                                   .confirm = Confirm,
-                                   .page = PageOf(STDOUT_FILENO, kUsualWidth)}));
+  return RunOnRegion(flags, [&](const EnforceDeps& deps) { return Enforce(arguments, deps); });
+}
+
+int RunEmergencyCommand(const EmergencyArguments& arguments, const GlobalFlags& flags) {
+  return RunOnRegion(flags, [&](const EnforceDeps& deps) { return RunEmergency(arguments, deps); });
 }
 
 int RunIdentityCommand(const IdentityArguments& arguments, const GlobalFlags& flags) {
@@ -188,6 +197,11 @@ int RunPoliciesCommand(const PoliciesArguments& arguments, const GlobalFlags& fl
     return ProfilesAtHand(cluster.api(), regions);
   };
   deps.openshift = [&] { return kube::IsServed(cluster.api(), rules::kSecurityContextConstraints, {}); };
+  deps.governed = [&](const std::string& region) -> std::optional<std::vector<std::string>> {
+    const auto membership = audit::ReadMembership(cluster.api());
+    const auto target = membership ? audit::FindTarget(*membership, region) : Fail(membership.error());
+    return target ? std::optional(target->namespaces.governed) : std::nullopt;
+  };
   deps.mutates = [&]() -> Result<bool> { return kube::IsServed(cluster.api(), api::kMutatingPolicies, {}); };
   return Print(Policies(arguments, deps));
 }

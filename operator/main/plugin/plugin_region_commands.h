@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "operator/cli/check/check_command.h"
+#include "operator/cli/emergency/emergency_commands.h"
 #include "operator/cli/enforce/enforce_command.h"
 #include "operator/cli/fix/fix_command.h"
 #include "operator/cli/identity/identity_command.h"
@@ -19,6 +20,7 @@ namespace rempart::plugin {
 
 int RunInitCommand(const cli::InitArguments& arguments, const GlobalFlags& flags);
 int RunEnforceCommand(const cli::EnforceArguments& arguments, const GlobalFlags& flags);
+int RunEmergencyCommand(const cli::EmergencyArguments& arguments, const GlobalFlags& flags);
 int RunIdentityCommand(const cli::IdentityArguments& arguments, const GlobalFlags& flags);
 int RunStatusCommand(const cli::StatusArguments& arguments, const GlobalFlags& flags);
 int RunPoliciesCommand(const cli::PoliciesArguments& arguments, const GlobalFlags& flags);

@@ -34,6 +34,10 @@ void EnqueuePoliciesOnChange(cache::Caches& caches, const kube::Waker& gate) {
     const Duration delay = std::max<Duration>(cache::kRegionRefresh, cache::ParametersDelay(caches));
     for (const auto& region : caches.regions.List()) gate.After(delay, region->meta.key);
   });
+  caches.Children(api::ChildKind::kStatefulSet).AddListener([&caches, gate](const auto& before, const auto& after) {
+    if (!after || !after->is_key_service || cache::SameSpec(before, after)) return;
+    for (const auto& region : caches.regions.List()) gate.Now(region->meta.key);
+  });
   for (auto& objects : caches.gate) {
     objects->AddListener([&caches, gate](const auto& before, const auto& after) {
       // Mostly our own write of the parameters, which must not start the next while nodes keep changing.
@@ -94,7 +98,12 @@ GateControllers::GateControllers(const cache::Services& services, OperatorIdenti
   services.signals.releases.AddListener([gate](const std::string& region) { gate.Now({"", region}); });
   services.signals.balancers.AddListener([gate](const std::string& region) { gate.Now({"", region}); });
   EnqueueSelfTestsOnChange(services.caches, wake_self_test_);
-  EnqueueGuardsOnChange(services.caches, services.AddController("guard", guards_));
+  const kube::Waker guard = services.AddController("guard", guards_);
+  EnqueueGuardsOnChange(services.caches, guard);
+  services.signals.leaving.AddListener([&caches = services.caches, gate, guard](const std::string& region) {
+    gate.Now({"", region});
+    for (const auto& ns : caches.namespaces.List()) guard.Now(ns->meta.key);
+  });
 }
 
 void GateControllers::WatchObjects(bool mutation) {

@@ -33,6 +33,7 @@ class GateControllers {
     released_ = std::move(released);
     gates_.SetReleaseSource(released_);
   }
+  void KeepKeyProtection() { gates_.KeepKeyProtection(); }  // before the watches start
   std::vector<std::string> ReleasedInto(const std::string& region) const {
     return released_ ? released_(region).released : std::vector<std::string>();
   }

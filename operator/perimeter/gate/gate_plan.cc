@@ -4,6 +4,8 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 #include <set>
+#include "operator/rules/deletion_policies.h"
+#include "operator/rules/pause_policies.h"
 
 namespace rempart::perimeter {
 namespace {
@@ -16,6 +18,7 @@ struct Wanted {
 
 std::vector<Wanted> WantedObjects(const GateObservation& observed, rules::PolicyContext context) {
   context.rules.staged_releases = observed.releases.staged;
+  context.governed = observed.namespaces;
   std::vector<Wanted> wanted;
   wanted.push_back({api::GateKind::kParameters, observed.region->meta.key.name,
                     rules::ParametersOf(*observed.region, observed.qualified_nodes, observed.releases.released,
@@ -36,12 +39,28 @@ std::vector<Wanted> WantedObjects(const GateObservation& observed, rules::Policy
   if (!observed.mutation_served)
     for (const auto instead : {rules::DaemonSetPolicyOf, rules::RegistrationPolicyOf})
       if (auto policy = instead(*observed.region, context)) policies.push_back(*std::move(policy));
+  for (rules::Policy& policy : policies) rules::MarkPausable(policy, observed.paused);
+  if (observed.paused)
+    std::ranges::move(rules::PausePoliciesOf(*observed.region, context, observed.qualified_nodes),
+                      std::inserter(policies, policies.begin()));
+  policies.push_back(rules::DeletionPolicyOf(*observed.region));
+  if (!observed.keys_namespace.empty())
+    policies.push_back(rules::KeyDeletionPolicyOf(*observed.region, observed.keys_namespace, observed.pin_secrets));
   for (auto& [name, policy, binding] : policies) wanted.push_back({api::GateKind::kPolicy, name, std::move(policy)});
   for (auto& [name, policy, binding] : policies) wanted.push_back({api::GateKind::kBinding, name, std::move(binding)});
   return wanted;
 }
 
 }  // namespace
+
+std::vector<GateObjectPtr> PlanRemoval(std::vector<GateObjectPtr> objects, bool keep_key_protection) {
+  std::erase_if(objects, [&](const GateObjectPtr& one) {
+    return !one->managed || one->meta.deleting ||
+           (keep_key_protection && one->meta.key.name == rules::KeyDeletionPolicyName(one->region));
+  });
+  std::ranges::stable_sort(objects, std::greater<>(), [](const auto& object) { return object->kind; });
+  return objects;
+}
 
 GatePlan PlanGate(const GateObservation& observed, const GateMemory& memory, const rules::PolicyContext& context) {
   GatePlan plan;
@@ -60,8 +79,10 @@ GatePlan PlanGate(const GateObservation& observed, const GateMemory& memory, con
     if (stored != nullptr) object["metadata"]["resourceVersion"] = std::to_string(stored->meta.resource_version);
     plan.writes.push_back({kind, name, object.dump(), digest, stored == nullptr, same_wish});
   }
-  for (const api::GateKind kind : {api::GateKind::kPolicy, api::GateKind::kBinding})  // support accounts may remain
-    names.insert({kind, rules::TokenExpiryPolicyName(observed.region->meta.key.name)});
+  for (const api::GateKind kind : {api::GateKind::kPolicy, api::GateKind::kBinding}) {
+    names.insert({kind, rules::TokenExpiryPolicyName(observed.region->meta.key.name)});  // support accounts may remain
+    names.insert({kind, rules::KeyDeletionPolicyName(observed.region->meta.key.name)});  // so may the keys' volume
+  }
   for (const auto& object : observed.objects)
     if (!object->meta.deleting && !names.contains({object->kind, object->meta.key.name}))
       plan.removes.push_back(object);

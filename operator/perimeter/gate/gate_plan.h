@@ -33,6 +33,9 @@ struct GateObservation {
   api::ReleaseAdmission releases = {};
   std::vector<std::string> namespaces = {};      // that the region governs, sorted
   std::vector<std::string> cordoned_nodes = {};  // lost, and keeping the region's labels under Cordon
+  bool paused = false;                           // `qualified_nodes` then includes the lost nodes that serve
+  std::string keys_namespace = {};               // of the key service; "" if none is installed
+  std::vector<std::string> pin_secrets = {};     // of its SoftHSM, sorted
 };
 
 struct GatePlan {
@@ -50,5 +53,8 @@ struct GatePlan {
 
 // A region whose spec cannot be used changes nothing: a typo of an admin must not open the gate.
 GatePlan PlanGate(const GateObservation& observed, const GateMemory& memory, const rules::PolicyContext& context);
+
+// Returns which objects to delete when their region is deleted and no longer in use, in order.
+std::vector<GateObjectPtr> PlanRemoval(std::vector<GateObjectPtr> objects, bool keep_key_protection);
 
 }  // namespace rempart::perimeter

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/perimeter/gate/namespaces.h"
+#include "operator/rules/pause_policies.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
 
@@ -15,8 +16,9 @@ namespace {
 
 // What the API server refuses for what it is says nothing of the others. But a gate that enforces refuses everything
 // while it has no parameters to look things up in.
-bool EndsWriting(const GatePlan::Write& write, const Error& error) {
-  if (write.kind == api::GateKind::kParameters && write.create) return true;
+bool EndsWriting(const GatePlan::Write& write, const Error& error, bool paused) {
+  if (write.kind == api::GateKind::kParameters && write.create && !paused) return true;
+  if (rules::IsPausePolicy(write.name)) return true;  // without it, a pause would lift placement too
   return error.kind != ErrorKind::kInvalid && error.kind != ErrorKind::kDenied && error.kind != ErrorKind::kNotFound &&
          error.kind != ErrorKind::kConflict;
 }
@@ -30,9 +32,20 @@ Result<api::GateObject> Decode(api::GateKind kind, const std::string& body) {
 std::vector<std::string> CordonedNodesOf(const api::SovereignRegion& region, const cache::Caches& caches) {
   std::vector<std::string> names;
   if (region.on_loss != api::SovereignRegion::OnLoss::kCordon) return names;
-  for (const auto& node : caches.nodes.List())
-    if (node->keeps_labels && node->lost_region_label == region.meta.key.name) names.push_back(node->meta.key.name);
+  for (const auto& node : caches.LostNodesWithLabel(region.meta.key.name))
+    if (!node->IsLossSuspended()) names.push_back(node->meta.key.name);
   return names;
+}
+
+// Only in the operator's namespace: a tenant's labels must not make its own namespace undeletable.
+void ObserveKeyService(const cache::Caches& caches, const std::string& own_namespace, GateObservation& observed) {
+  const std::string ns = own_namespace.empty() ? api::OperatorNamespace({}) : own_namespace;
+  for (const auto& one : caches.Children(api::ChildKind::kStatefulSet).List()) {
+    if (!one->is_key_service || one->meta.key.ns != ns) continue;
+    observed.keys_namespace = ns;
+    if (!one->pin_secret.empty()) observed.pin_secrets.push_back(one->pin_secret);
+  }
+  std::ranges::sort(observed.pin_secrets);
 }
 
 // Another controller deletes this policy. If support access is switched on again, that must not be reported as drift.
@@ -62,19 +75,24 @@ GateReconciler::GateReconciler(cache::Caches& caches, kube::Api& api, kube::Even
       "Admission policies, bindings and parameters that were edited or deleted by hand and restored.");
 }
 
+Result<kube::Outcome> GateReconciler::RemoveAll(kube::ReconcileContext& context) {
+  {
+    std::scoped_lock lock(mutex_);
+    memory_.erase(context.key().name);
+  }
+  proofs_.ForgetWritten(context.key().name);
+  listed_nodes_.Forget(context.key().name);
+  failures_.NoteGate(context.key().name, {}, clock_.Mono());
+  wake_self_test_(context.key().name);
+  GateMemory unused;
+  for (const auto& object : PlanRemoval(caches_.GateOf(context.key().name), keep_key_protection_))
+    if (auto removed = Remove(*object, unused, context); !removed) return Fail(std::move(removed.error()));
+  return kube::Outcome::AwaitChange();
+}
+
 Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context) {
   const auto region = caches_.regions.Get(context.key());
-  if (!region) {  // what it owned goes with it
-    {
-      std::scoped_lock lock(mutex_);
-      memory_.erase(context.key().name);
-    }
-    proofs_.ForgetWritten(context.key().name);
-    listed_nodes_.Forget(context.key().name);
-    failures_.NoteGate(context.key().name, {}, clock_.Mono());
-    wake_self_test_(context.key().name);
-    return kube::Outcome::AwaitChange();
-  }
+  if (!region || (region->meta.deleting && !caches_.InUse(context.key().name))) return RemoveAll(context);
   if (!SpecProblem(*region).empty()) return kube::Outcome::AwaitChange();  // stays what the last good one asked for
   const auto policy_context = identity_.Get(*region, caches_, context.stop());
   if (!policy_context) return Fail(Error(policy_context.error()));
@@ -82,6 +100,10 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
   const std::string& name = region->meta.key.name;
   GateObservation observed{region, {}, caches_.GateOf(name), caches_.mutation_served()};
   for (const auto& node : caches_.NodesWithLabel(name)) observed.qualified_nodes.push_back(node->meta.key.name);
+  observed.paused = region->PausedAt(clock_.Now());
+  for (const auto& node : caches_.LostNodesWithLabel(name))
+    if (observed.paused && node->IsLossSuspended()) observed.qualified_nodes.push_back(node->meta.key.name);
+  ObserveKeyService(caches_, policy_context->own_namespace, observed);
   std::ranges::sort(observed.qualified_nodes);
   observed.cordoned_nodes = CordonedNodesOf(*region, caches_);
   if (released_) observed.releases = released_(name);
@@ -102,12 +124,13 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
     changed = changed || written;
     if (written) continue;
     if (write.kind == api::GateKind::kParameters) parameters_stored = false;
-    ended = EndsWriting(write, written.error());
+    ended = EndsWriting(write, written.error(), observed.paused);
     if (done) done = std::move(written);
     if (ended) break;
   }
   for (const auto& object : plan.removes) {
     if (ended) break;
+    if (!done && rules::IsPausePolicy(object->meta.key.name)) continue;  // other policies may still only warn
     auto removed = Remove(*object, memory, context);
     changed = changed || removed;
     if (!removed && done) done = std::move(removed);

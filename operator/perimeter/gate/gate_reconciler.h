@@ -33,12 +33,17 @@ class GateReconciler {
   void SetReleaseSource(std::function<api::ReleaseAdmission(const std::string& region)> released) {
     released_ = std::move(released);
   }
+  // Before the first Reconcile, if the operator was installed with a key service. An uninstall switches that off first,
+  // so a region that is deleted now was probably pruned, and the keys stay protected.
+  void KeepKeyProtection() { keep_key_protection_ = true; }
+
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
 
  private:
   Status Write(const api::SovereignRegion& region, const GatePlan::Write& write, GateMemory& memory,
                kube::ReconcileContext& context);
   Status Remove(const api::GateObject& object, GateMemory& memory, kube::ReconcileContext& context);
+  Result<kube::Outcome> RemoveAll(kube::ReconcileContext& context);
   GateMemory& MemoryOf(const api::SovereignRegion& region);
 
   cache::Caches& caches_;
@@ -51,6 +56,7 @@ class GateReconciler {
   WriteFailures& failures_;
   const std::function<void(const std::string& region)> wake_self_test_;
   std::function<api::ReleaseAdmission(const std::string& region)> released_;
+  bool keep_key_protection_ = false;
   Counter restored_;
   std::mutex mutex_;
   std::unordered_map<std::string, std::pair<std::string, GateMemory>> memory_;  // by name: uid and what is remembered

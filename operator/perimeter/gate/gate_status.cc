@@ -194,6 +194,9 @@ GateView ViewGate(const api::SovereignRegion& region, const std::optional<GatePr
   const RegionRules::Enforcement mode = region.rules.enforcement;
   const Language language = region.rules.language;
   if (!unwritten.empty()) return NotWritten(region, proof, unwritten);
+  if (region.pause)
+    return NothingToProve("Paused", Say(language, "the region is paused: most rules only warn",
+                                        "la région est en pause : la plupart des règles ne font qu'avertir"));
   if (mode != RegionRules::Enforcement::kEnforce) return ViewMode(region, proof, before);
   const std::string to_be_tested =
       Say(language, "waiting for the self-test of the admission policies", "la porte va être éprouvée");

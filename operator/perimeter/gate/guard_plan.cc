@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "operator/rules/cluster_dns.h"
+#include "operator/rules/pause_policies.h"
 
 namespace rempart::perimeter {
 namespace {
@@ -17,8 +18,10 @@ constexpr std::array<std::string_view, 3> kModes = {"audit", "enforce", "warn"};
 // How much a level asks for; what is no level asks for nothing.
 int StrictnessOf(std::string_view level) { return level == "restricted" ? 2 : level == "baseline" ? 1 : 0; }
 
-std::string_view LevelOf(const Governor& governor) {
-  return governor.region ? api::LevelOf(governor.region->rules.pod_security) : "";
+std::string_view LevelOf(const Governor& governor, std::string_view mode) {
+  if (!governor.region) return "";
+  const auto level = governor.region->rules.pod_security;
+  return api::LevelOf(governor.paused && mode == "enforce" ? rules::PausedPodSecurity(level) : level);
 }
 
 // Audit refuses and says nothing, Warn refuses nothing: as with the gate itself.
@@ -46,12 +49,12 @@ std::map<std::string, std::string, std::less<>> ReadRecord(std::string_view text
 }
 
 void PlanLabels(const api::Namespace& ns, const Governor& governor, GuardPlan& plan) {
-  const std::string level(LevelOf(governor));
   const auto before = ReadRecord(ns.guarded);
   Json labels = Json::object();
   std::string record;
   for (const std::string_view mode : kModes) {
     const std::string key = std::string(kPodSecurityPrefix) + std::string(mode), now = LabelOf(ns, key);
+    const std::string level(LevelOf(governor, mode));
     const auto recorded = before.find(mode);
     const bool was_set = recorded != before.end(), is_ours = was_set && recorded->second == now;
     if (level.empty() || !Wants(mode, governor.region->rules.enforcement)) {
@@ -69,8 +72,8 @@ void PlanLabels(const api::Namespace& ns, const Governor& governor, GuardPlan& p
   }
   // A level of long ago asks for less than today's of that name.
   const std::string version = std::string(kPodSecurityPrefix) + "enforce-version", pinned = LabelOf(ns, version);
-  if (!level.empty() && governor.region->rules.enforcement == Enforcement::kEnforce && !pinned.empty() &&
-      pinned != "latest")
+  if (!LevelOf(governor, "enforce").empty() && governor.region->rules.enforcement == Enforcement::kEnforce &&
+      !pinned.empty() && pinned != "latest")
     labels[version] = nullptr;
 
   Json metadata = Json::object();
@@ -150,18 +153,12 @@ Json NetworkPolicyOf(const api::SovereignRegion& region, const std::string& ns, 
     }
     egress.push_back(std::move(rule));
   }
-  // Of the region, so that it goes with it, also where no operator is there any more.
-  const Json owner = {{"apiVersion", api::kRegions.ApiVersion()},
-                      {"kind", api::kRegions.kind},
-                      {"name", region.meta.key.name},
-                      {"uid", region.meta.uid}};
   return {{"apiVersion", api::kNetworkPolicies.ApiVersion()},
           {"kind", api::kNetworkPolicies.kind},
           {"metadata",
            {{"name", api::kDefaultDenyName},
             {"namespace", ns},
-            {"labels", {{api::kManagedByLabel, "rempart"}, {api::kRegionLabel, region.meta.key.name}}},
-            {"ownerReferences", Json::array({owner})}}},
+            {"labels", {{api::kManagedByLabel, "rempart"}, {api::kRegionLabel, region.meta.key.name}}}}},
           {"spec",
            {{"podSelector", Json::object()},
             {"policyTypes", {"Ingress", "Egress"}},

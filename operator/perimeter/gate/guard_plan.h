@@ -22,6 +22,7 @@ struct Governor {
   bool unsure = false;             // a region cannot be read that governs it, or might: everything stays as it is
   std::string own_namespace = {};  // the operator's, where the key service is; "" where it is not known
   bool openshift = false;          // see rules::RuleContext
+  bool paused = false;
 };
 Governor GovernorOf(const NamespacePtr& ns, const std::vector<RegionPtr>& by_age, const rules::PolicyContext& context);
 

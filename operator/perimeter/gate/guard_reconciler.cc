@@ -29,7 +29,9 @@ Result<kube::Outcome> GuardReconciler::Reconcile(kube::ReconcileContext& context
   const auto identity = identity_.Get(context.stop());
   if (!identity) return Fail(Error(identity.error()));
 
-  const Governor governor = GovernorOf(ns, caches_.RegionsByAge(), *identity);
+  const RegionNames leaving = caches_.RegionsLeaving();
+  Governor governor = GovernorOf(ns, Claimants(caches_.RegionsByAge(), leaving), *identity);
+  governor.paused = governor.region && governor.region->PausedAt(clock_.Now());
   const auto policy = caches_.network_guards.Get({name, std::string(api::kDefaultDenyName)});
   const GuardPlan plan = PlanGuards(ns, governor, policy, Remembered(name));
   // Neither depends on the other, and what keeps one from being written must not put the other off.
@@ -38,7 +40,9 @@ Result<kube::Outcome> GuardReconciler::Reconcile(kube::ReconcileContext& context
     if (done) done = std::move(one);
   };
   if (!plan.policy.empty()) note(WritePolicy(name, *governor.region, plan, context));
-  if (plan.remove_policy) note(RemovePolicy(*policy, context));
+  // Another region's invalid spec must not block a deletion.
+  const bool is_left = governor.unsure && policy && policy->ours && leaving.contains(policy->region);
+  if (plan.remove_policy || is_left) note(RemovePolicy(*policy, context));
   if (!plan.namespace_patch.is_null()) note(PatchNamespace(*ns, governor.region, plan, context));
   if (!governor.unsure && (done || !IsOfWhatGoes(done.error())))
     failures_.NoteGuards(name, governor.region ? governor.region->meta.key.name : "", done, clock_.Mono());

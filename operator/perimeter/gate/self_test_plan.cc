@@ -42,7 +42,9 @@ MonoTime DoubtSince(const SelfTestObservation& observed, const SelfTestMemory& m
 
 }  // namespace
 
-bool IsTested(const RegionPtr& region) { return region && !region->meta.deleting && SpecProblem(*region).empty(); }
+bool IsTested(const RegionPtr& region) {
+  return region && !region->meta.deleting && !region->pause && SpecProblem(*region).empty();
+}
 
 SelfTestPlan PlanSelfTest(const SelfTestObservation& observed, const SelfTestMemory& memory, MonoTime now) {
   SelfTestPlan plan{.memory = memory};

@@ -121,6 +121,9 @@ void EnqueueNodesOutsideOnChange(const cache::Services& services, NodeReconciler
   });
   services.signals.has_nodes.AddListener([all](const std::string&) { all(); });
   cache::OnFirstOrLastLabelledNode(caches, [all](const std::string&) { all(); });  // for the load balancers' label
+  cache::OnNode(caches, [&caches, all](const auto& before, const auto&) {          // see NodeObservation::without_nodes
+    if (before && before->IsHeld() && !caches.AnyHeldNode(before->lost_region_label)) all();
+  });
   load_balancers.AddListener(all);
 }
 
@@ -172,12 +175,15 @@ NodeControllers::NodeControllers(const cache::Services& services, QualificationM
                {[&signals = services.signals](const std::string& region) { signals.has_nodes.Notify(region); },
                 [this, &caches = services.caches](const std::string& region) {
                   for (const auto& node : caches.NodesWithLabel(region)) wake_node_.Now(node->meta.key);
-                }}),
+                  for (const auto& node : caches.LostNodesWithLabel(region)) wake_node_.Now(node->meta.key);
+                },
+                [&signals = services.signals](const std::string& region) { signals.leaving.Notify(region); }}),
       attestations_(services.caches, services.api, services.events, services.clock, memory.book) {
   EnqueueRegionsOnChange(services, services.AddController("region", regions_));
   EnqueueNodesOnChange(services, wake_node_);
   EnqueueNodesOutsideOnChange(services, nodes_, load_balancers_, wake_node_);
   nodes_.AskBalancers([this](std::stop_token stop) { return load_balancers_.ExcludeOutside(std::move(stop)); });
+  nodes_.AskHasNodes([&memory](const std::string& region) { return memory.region_nodes.AnyOf(region); });
   nodes_.ReportWritesTo(gate.failures());
   regions_.AskFailingWatches([&watches = services.watches] { return watches.Failing(); });
   regions_.CountBarePods([this](const std::string& region) { return bare_pods_.CountOf(region); });

@@ -99,6 +99,12 @@ class NodeEventBuilder {
     if (round_.InTrouble(region)) {
       note += Say(language, "pods stay until the region can be used",
                   "les pods restent jusqu'à ce que la région soit utilisable");
+    } else if (round_.want.IsHeld()) {
+      note += Say(language, "its pods stay until an admin confirms this mass loss",
+                  "ses pods restent jusqu'à ce qu'un administrateur confirme cette perte massive");
+    } else if (round_.SuspendsLoss()) {
+      note +=
+          Say(language, "its pods stay while the region is paused", "ses pods restent tant que la région est en pause");
     } else if (region.on_loss == SovereignRegion::OnLoss::kCordon) {
       note += Say(language, "its pods stay (spec.hosting.onLoss.action: Cordon)",
                   "ses pods restent (spec.hosting.onLoss.action : Cordon)");

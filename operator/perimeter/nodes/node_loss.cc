@@ -89,6 +89,13 @@ bool IsEditedByHand(const Round& round, const api::SovereignRegion& named) {
          named.country != round.claim->country;
 }
 
+bool PassesToClaimant(const Round& round, const api::SovereignRegion& lost) {
+  if (round.claim == nullptr) return false;
+  const auto& known = round.observed.known;
+  const bool was_its_own = known ? round.ClaimedBy(known->region) : IsEditedByHand(round, lost);
+  return was_its_own || !round.HasLivePodsOf(lost.meta.key.name);
+}
+
 void SettleLoss(Round& round) {
   api::Node& want = round.want;
   const std::string& recorded = want.lost_region_label;
@@ -124,12 +131,8 @@ void SettleKeptLabels(Round& round) {
   if (region == nullptr) return;
   // No longer than needed: the labels draw pods that tolerate every taint to the node.
   const bool in_grace = (round.loss || node.keeps_labels) && round.InGrace();
-  if (!in_grace && !CordonKeepsPods(round, *region)) return;
-  if (round.claim != nullptr) {
-    const auto& known = round.observed.known;
-    const bool was_its_own = known ? round.ClaimedBy(known->region) : IsEditedByHand(round, *region);
-    if (was_its_own || !round.HasLivePodsOf(name)) return;
-  }
+  if (!in_grace && !round.SuspendsLoss() && !CordonKeepsPods(round, *region)) return;
+  if (PassesToClaimant(round, *region)) return;
   want.keeps_labels = true;
   want.kept_country = !had.empty() ? had : node.region_label == name ? node.country_label : region->country;
   if (want.kept_country.empty()) want.kept_country = region->country;

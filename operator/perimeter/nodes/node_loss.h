@@ -12,6 +12,8 @@ const api::SovereignRegion* LosesIt(const Round& round);
 // Whether somebody changed the region label to `named`: the country label still matches the claiming region instead.
 bool IsEditedByHand(const Round& round, const api::SovereignRegion& named);
 
+// Whether another region gets the node at once, because `lost` has no pods there, or never had the node.
+bool PassesToClaimant(const Round& round, const api::SovereignRegion& lost);
 // Updates the loss record in round.want, and sets round.loss for a new loss.
 void SettleLoss(Round& round);
 

@@ -5,6 +5,7 @@
 
 #include "operator/api/node_marks.h"
 #include "operator/perimeter/nodes/node_events.h"
+#include "operator/perimeter/nodes/node_hold.h"
 #include "operator/perimeter/nodes/node_loss.h"
 #include "operator/perimeter/qualification/attestation_check.h"
 
@@ -17,7 +18,6 @@ using api::Taint;
 
 constexpr Duration kBudgetRetry = std::chrono::seconds(5);
 constexpr std::string_view kTrue = "true";
-constexpr std::string_view kNoSchedule = "NoSchedule";
 
 void SettleRegionLabels(Round& round) {
   if (round.claim == nullptr) {
@@ -41,7 +41,7 @@ void SettleCordon(Round& round) {
   if (want.cordoned_label != kTrue) want.cordoned_label.clear();
   const SovereignRegion* lost = round.claim == nullptr ? round.Present(want.lost_region_label) : nullptr;
   if (lost != nullptr && round.InTrouble(*lost)) return;  // change nothing
-  const bool cordon = lost != nullptr && lost->on_loss == SovereignRegion::OnLoss::kCordon;
+  const bool cordon = lost != nullptr && lost->on_loss == SovereignRegion::OnLoss::kCordon && !round.SuspendsLoss();
   if (cordon && !want.unschedulable) {
     want.unschedulable = true;
     want.cordoned_label = kTrue;
@@ -51,16 +51,12 @@ void SettleCordon(Round& round) {
   }
 }
 
-bool IsOutsideTaint(const Taint& taint) {
-  return taint.key == api::kOutsideTaint && taint.value == kTrue && taint.effect == kNoSchedule;
-}
-
 // If somebody removed Kubernetes' exclusion label by hand, it is not set again: they need the node.
 void SettleBalancing(Round& round) {
   Node& want = round.want;
   const auto& wanted = round.observed.exclude_outside;
   if (round.claim == nullptr && !wanted) return;  // change nothing
-  const bool exclude = round.claim == nullptr && *wanted && !round.InGrace();
+  const bool exclude = round.claim == nullptr && *wanted && !round.InGrace() && !round.SuspendsLoss();
   if (exclude && !want.excluded && !want.excluded_by_us) {
     want.excluded = want.excluded_by_us = true;
   } else if (!exclude && want.excluded_by_us) {
@@ -74,7 +70,8 @@ void SettleTaint(Round& round) {
   for (const RegionPtr& region : round.observed.regions) {
     if (IsLeaving(*region, round.observed.leaving)) continue;
     const bool usable = !round.InTrouble(*region);
-    asked = asked || (usable && region->taint_outside_nodes);
+    asked = asked ||
+            (usable && region->taint_outside_nodes && !round.observed.without_nodes.contains(region->meta.key.name));
     unclear = unclear || !usable;
   }
   std::vector<Taint>& taints = round.want.taints;
@@ -84,15 +81,15 @@ void SettleTaint(Round& round) {
   const bool keeps_pods_away = round.want.keeps_labels;
   if (!keeps_pods_away && round.claim == nullptr && !asked && unclear) return;
   const bool wanted = keeps_pods_away || (round.claim == nullptr && asked);
+  const std::string effect = round.SuspendsLoss() ? "PreferNoSchedule" : "NoSchedule";
   bool there = false;
   std::erase_if(taints, [&](const Taint& taint) {
     if (taint.key != api::kOutsideTaint) return false;
-    if (!wanted || !IsOutsideTaint(taint) || there) return true;
+    if (!wanted || taint.value != kTrue || taint.effect != effect || there) return true;
     there = true;
     return false;
   });
-  if (wanted && !there)
-    taints.push_back({std::string(api::kOutsideTaint), std::string(kTrue), std::string(kNoSchedule), ""});
+  if (wanted && !there) taints.push_back({std::string(api::kOutsideTaint), std::string(kTrue), effect, ""});
 }
 
 Json TaintsJson(const std::vector<Taint>& taints) {
@@ -126,6 +123,7 @@ Json PatchOf(const Node& node, const Node& want) {
   label(api::kExcludeFromBalancers, flag(node.excluded), flag(want.excluded));
   label(api::kNodeLostSinceLabel, node.lost_since_label, want.lost_since_label);
   label(api::kNodeLostRegionLabel, node.lost_region_label, want.lost_region_label);
+  label(api::kNodeLossLabel, node.loss_label, want.loss_label);
   label(api::kNodeCordonedLabel, node.cordoned_label, want.cordoned_label);
 
   Json spec = Json::object();
@@ -147,6 +145,7 @@ void PlanEvictions(const Round& round, NodePlan& plan) {
     const SovereignRegion* region = round.Present(held_to);
     if (region == nullptr || region->on_loss != SovereignRegion::OnLoss::kEvict || round.InTrouble(*region)) continue;
 
+    if (region->PausedAt(round.now()) || plan.suspended_for == held_to) continue;
     const auto lost =
         round.want.lost_region_label == held_to ? ReadableLostSince(round.want, round.now()) : std::nullopt;
     const WallTime since = std::min(std::max(pod->meta.created, lost.value_or(round.node.meta.created)), round.now());
@@ -168,6 +167,7 @@ void PlanEvictions(const Round& round, NodePlan& plan) {
 
 // Returns the loss to remember in case the node registers again without its labels.
 std::optional<Loss> KnownAfter(const Round& round) {
+  if (round.want.loss_label == api::kLossUnproven) return std::nullopt;
   if (round.loss) return round.loss;
   if (round.claim != nullptr && !round.want.keeps_labels) return Loss{round.claim->meta.key.name, WallTime::max()};
   const auto since = ReadableLostSince(round.want, round.now());
@@ -202,6 +202,7 @@ NodePlan PlanNode(const NodeObservation& observed, WallTime now) {
   if (round.claim == nullptr || round.claim_usable) {  // a node of an unusable region is left unchanged
     SettleRegionLabels(round);
     SettleLoss(round);
+    SettleHold(round);
     SettleKeptLabels(round);
     SettleKeptTopology(round.want);
     SettleCordon(round);
@@ -213,6 +214,8 @@ NodePlan PlanNode(const NodeObservation& observed, WallTime now) {
   plan.patch = PatchOf(round.node, round.want);
   plan.known = KnownAfter(round);
   plan.events = EventsOf(round);
+  if (round.may_hold) plan.may_hold = round.want.lost_region_label;
+  if (round.SuspendsLoss()) plan.suspended_for = round.want.lost_region_label;
   PlanEvictions(round, plan);
   const bool will_exclude = observed.exclude_outside.value_or(false) && round.claim == nullptr && !round.want.excluded;
   if (round.InGrace() && (round.want.keeps_labels || will_exclude)) {  // changes deferred by the grace period

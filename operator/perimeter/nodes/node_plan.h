@@ -37,6 +37,9 @@
 // Kubernetes' own label; not during the grace period of a loss. The operator takes off what it set itself alone, and
 // does not set again what somebody took off.
 //
+// Hold and pause (node_hold.h): the node keeps its labels, its pods and its load balancers, and is not cordoned. Its
+// taint is PreferNoSchedule, so the platform's pods still schedule.
+//
 // A region in trouble (see Trouble): its nodes keep labels, record and cordon as they stand, and nothing is evicted on
 // its account.
 #pragma once
@@ -50,7 +53,7 @@
 #include <vector>
 
 #include "operator/perimeter/nodes/eviction.h"
-#include "operator/perimeter/nodes/lost_since.h"
+#include "operator/perimeter/qualification/lost_since.h"
 #include "operator/perimeter/qualification/qualification.h"
 #include "src/base/clock.h"
 #include "src/base/json.h"
@@ -81,6 +84,9 @@ struct NodeObservation {
   std::optional<bool> exclude_outside = {};
   // Whether `known` was found of this machine, by the ids that its kubelet reports.
   enum class Machine : std::uint8_t { kUnknown, kSame, kOther } machine = Machine::kUnknown;
+  bool mass_loss = false;  // see NodePlan::may_hold
+  // Regions that have no node, not even a held one. They taint no node, or the platform could run nowhere.
+  RegionNames without_nodes = {};
 };
 
 struct NodePlan {
@@ -97,6 +103,10 @@ struct NodePlan {
   // attestation of the node begins to hold, or ends.
   std::optional<Duration> look_again;
   std::optional<WallTime> attested_until;  // see AttestedUntil
+  // The region whose loss of this node is held if IsMassLoss. That reads all nodes, so it is asked only then; plan
+  // again with NodeObservation::mass_loss.
+  std::string may_hold;
+  std::string suspended_for;  // the region whose pods a hold or a pause keeps on this node
 };
 
 // Whether the region moves pods of its namespaces, too, that carry no selector of it (see bare_pods.h): it enforces,

@@ -7,6 +7,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/cache/changes.h"
+#include "operator/cache/disruptions.h"
+#include "operator/perimeter/qualification/attestation_check.h"
+#include "operator/perimeter/qualification/mass_loss.h"
 #include "src/base/log.h"
 #include "src/kube/apply.h"
 #include "src/kube/evict.h"
@@ -67,14 +71,38 @@ Result<kube::Outcome> NodeReconciler::Reconcile(kube::ReconcileContext& context)
     return remembered ? kube::Outcome::Requeue(*remembered) : kube::Outcome::AwaitChange();
   }
   NodeObservation observed = Observe(node, context.stop());
-  NodePlan plan = PlanNode(observed, clock_.Now());
+  const WallTime now = clock_.Now();
+  NodePlan plan = PlanNode(observed, now);
+  observed.mass_loss = !plan.may_hold.empty() && HasMassLoss(plan.may_hold, observed, now);
+  if (observed.mass_loss) plan = PlanNode(observed, now);
+  const std::string suspended_for = plan.suspended_for;
   observed.known = plan.known;
   MeasureExpiry(context.key().name, plan.attested_until);
   auto outcome = CarryOut(*node, std::move(plan), context);
   if (!outcome || bare_pods_ == nullptr) return outcome;
-  if (const auto next = MoveBarePods(observed, context))
+  if (const auto next = MoveBarePods(observed, suspended_for, context))
     return kube::Outcome::Requeue(std::min(outcome->requeue_after.value_or(*next), *next));
   return outcome;
+}
+
+// In a large cluster a result is reused for a moment, or the work would be quadratic. A node is planned again at the
+// end of its grace period, and by then the result is newer than its loss.
+bool NodeReconciler::HasMassLoss(const std::string& name, const NodeObservation& observed, WallTime now) {
+  const api::SovereignRegion& region =
+      **std::ranges::find(observed.regions, name, [](const RegionPtr& one) { return one->meta.key.name; });
+  const MonoTime begun = clock_.Mono();
+  {
+    const std::scoped_lock lock(mutex_);
+    if (const LossCount& last = counts_[name]; last.generation == region.meta.generation && begun < last.expires)
+      return last.mass;
+  }
+  Evidence evidence{observed.profiles, now};
+  if (AnyTakesWord(observed.regions)) evidence.attestations = Attestations(caches_.attestations.List(), &book_);
+  const bool mass = IsMassLoss(region, Claimants(observed.regions, observed.leaving), caches_.nodes.List(), evidence);
+  const Duration reuse = std::min(cache::ParametersDelay(caches_), region.grace_period / 4);
+  const std::scoped_lock lock(mutex_);
+  counts_[name] = {mass, region.meta.generation, begun + reuse};
+  return mass;
 }
 
 Result<kube::Outcome> NodeReconciler::CarryOut(const api::Node& node, NodePlan plan, kube::ReconcileContext& context) {
@@ -107,6 +135,11 @@ NodeObservation NodeReconciler::Observe(cache::NodePtr node, std::stop_token sto
   observed.attestations = Attestations(caches_.AttestationsOf(node->meta.key.name), &book_);
   observed.pods = caches_.PodsOnNode(node->meta.key.name);
   if (exclude_outside_ && node->region_label.empty()) observed.exclude_outside = exclude_outside_(std::move(stop));
+  for (const RegionPtr& region : observed.regions) {
+    const std::string& name = region->meta.key.name;
+    if (region->taint_outside_nodes && has_nodes_ && !cache::IsFrozen(caches_, name, clock_.Now()) && !has_nodes_(name))
+      observed.without_nodes.insert(name);
+  }
   for (const auto& pod : observed.pods) {
     if (!pod->only_labelled()) continue;
     const kube::ObjectKey workload{pod->meta.key.ns, pod->workload};
@@ -135,7 +168,8 @@ void NodeReconciler::LookForBarePods() {
 }
 
 // After the node's own change and the pods that are known: what has to be asked for first must not hold those up.
-std::optional<Duration> NodeReconciler::MoveBarePods(const NodeObservation& observed, kube::ReconcileContext& context) {
+std::optional<Duration> NodeReconciler::MoveBarePods(const NodeObservation& observed, const std::string& suspended_for,
+                                                     kube::ReconcileContext& context) {
   const std::string& name = observed.node->meta.key.name;
   const WallTime now = clock_.Now();
   const Evidence evidence{observed.profiles, now, observed.attestations};
@@ -173,7 +207,11 @@ std::optional<Duration> NodeReconciler::MoveBarePods(const NodeObservation& obse
   if (loss && !is_lost) next = std::min(next, loss->due - now);
   if (const WallTime end = is_lost ? Plus(loss->due, kLateBinding) : now; now < end) next = std::min(next, end - now);
   NodePlan plan;
-  plan.evictions = DueBarePods(observed, loss, claim, *pods, next);
+  // The observed node is older than its patch. If that ended a suspension, the grace period has only just begun.
+  const std::string& kept = observed.node->IsLossSuspended() ? observed.node->lost_region_label : suspended_for;
+  std::vector<PodPtr> movable = *pods;
+  std::erase_if(movable, [&](const PodPtr& pod) { return pod->region == kept; });
+  plan.evictions = DueBarePods(observed, loss, claim, movable, next);
   if (!plan.evictions.empty()) {
     const auto done = EvictAll(plan, context);
     next = std::min(next, done && done->requeue_after ? std::min(*done->requeue_after, kRetry) : kRetry);
@@ -198,7 +236,7 @@ std::vector<Eviction> NodeReconciler::DueBarePods(const NodeObservation& observe
     const auto found = by_region.find(region->meta.key.name);
     if (found == by_region.end()) continue;
     const bool lost = loss && loss->region == region;
-    const bool moves = MovesBarePods(*region) && !IsLeaving(*region, observed.leaving) &&
+    const bool moves = MovesBarePods(*region) && !region->PausedAt(now) && !IsLeaving(*region, observed.leaving) &&
                        !TroubleOf(*region, evidence.ProfileOf(*region));
     if (!moves || (lost && now < loss->due)) {
       since.erase(found->first);
@@ -313,18 +351,10 @@ Result<kube::Outcome> NodeReconciler::EvictAll(const NodePlan& plan, kube::Recon
 
 Status NodeReconciler::Evict(const Eviction& eviction, kube::ReconcileContext& context) {
   const api::Pod& pod = *eviction.pod;
-  kube::Api::Call call = kube::Eviction(pod.meta.key, pod.meta.uid);
-  if (eviction.force) {
-    call.method = "DELETE";
-    call.target = api::kPods.Path(pod.meta.key.ns, pod.meta.key.name);
-    call.doing = "delete pod " + pod.meta.key.ToString();
-    call.body = Json{{"apiVersion", "v1"},
-                     {"kind", "DeleteOptions"},
-                     {"gracePeriodSeconds", eviction.grace_seconds},
-                     {"preconditions", {{"uid", pod.meta.uid}}}}
-                    .dump();
-  }
-  auto reply = api_.Do(call, context.stop());
+  const auto grace = eviction.force ? std::optional(eviction.grace_seconds) : std::nullopt;
+  auto reply =
+      cache::EvictPod(caches_, api_, {pod.meta, eviction.region, pod.node.get(), grace}, clock_.Now(), context.stop());
+  if (reply && !*reply) return {};
   if (!reply) {
     const Error& error = reply.error();
     if (error.kind == ErrorKind::kNotFound || error.kind == ErrorKind::kConflict)

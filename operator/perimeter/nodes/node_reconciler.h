@@ -35,6 +35,8 @@ class NodeReconciler {
   void AskBalancers(std::function<std::optional<bool>(std::stop_token)> exclude_outside) {
     exclude_outside_ = std::move(exclude_outside);
   }
+  // Before the watches start: whether a region has a qualified node, see NodeObservation::without_nodes.
+  void AskHasNodes(std::function<bool(const std::string& region)> has_nodes) { has_nodes_ = std::move(has_nodes); }
   // Before the watches start. `failures` outlives it.
   void ReportWritesTo(WriteFailures& failures) { failures_ = &failures; }
   // Regions may govern other namespaces than before: each node is looked at for bare pods when it is its turn next.
@@ -42,9 +44,11 @@ class NodeReconciler {
 
  private:
   NodeObservation Observe(cache::NodePtr node, std::stop_token stop);
+  bool HasMassLoss(const std::string& region, const NodeObservation& observed, WallTime now);
   Result<kube::Outcome> CarryOut(const api::Node& node, NodePlan plan, kube::ReconcileContext& context);
   // When to look again; nothing where a change tells.
-  std::optional<Duration> MoveBarePods(const NodeObservation& observed, kube::ReconcileContext& context);
+  std::optional<Duration> MoveBarePods(const NodeObservation& observed, const std::string& suspended_for,
+                                       kube::ReconcileContext& context);
   // Of those that were found on the node, what is due now, and when to look again.
   std::vector<Eviction> DueBarePods(const NodeObservation& observed, const std::optional<BareLoss>& loss,
                                     const RegionPtr& claim, const std::vector<PodPtr>& pods, Duration& next);
@@ -83,6 +87,14 @@ class NodeReconciler {
   std::unordered_map<std::string, std::map<std::string, WallTime>> bare_since_;
   std::unordered_map<std::string, MonoTime> next_look_;  // for bare pods; none: now
   std::function<std::optional<bool>(std::stop_token)> exclude_outside_;
+  std::function<bool(const std::string&)> has_nodes_;
+  // By region, the last result of IsMassLoss. Guarded by mutex_.
+  struct LossCount {
+    bool mass = false;
+    std::int64_t generation = 0;
+    MonoTime expires{};
+  };
+  std::unordered_map<std::string, LossCount> counts_;
 };
 
 }  // namespace rempart::perimeter

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "operator/api/node_marks.h"
 #include "operator/perimeter/nodes/node_plan.h"
 
 namespace rempart::perimeter {
@@ -17,6 +18,7 @@ struct Round {
   bool claim_usable = false;
   api::Node want;            // the node as it should be; starts as the node is
   std::optional<Loss> loss;  // found by this reconcile, and recorded in `want`
+  bool may_hold = false;     // see NodePlan
 
   // Returns the named region, unless it is releasing its nodes: they then need no loss record and no eviction.
   const api::SovereignRegion* Present(std::string_view name) const;
@@ -36,6 +38,7 @@ struct Round {
   bool HasLivePodsOf(std::string_view region) const;
   // Returns the end of the grace period of the loss in `want`, or nullopt if there is no loss.
   std::optional<WallTime> GraceEnd() const;
+  bool SuspendsLoss() const { return want.loss_label == api::kLossHeld || want.loss_label == api::kLossPaused; }
   bool InGrace() const { return now() < GraceEnd().value_or(WallTime::min()); }
   // Returns until when bare pods, which are not cached, may need eviction if the region lost the node at `lost`.
   WallTime BarePodsEnd(std::string_view region, WallTime lost) const;

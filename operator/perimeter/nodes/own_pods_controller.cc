@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "operator/cache/changes.h"
+#include "operator/cache/disruptions.h"
 #include "operator/perimeter/nodes/own_pods_plan.h"
 #include "src/base/log.h"
 #include "src/kube/evict.h"
@@ -67,7 +68,8 @@ Status ListOwnPods(const cache::Services& services, ListedDeployment& deployment
 }
 
 Result<kube::Outcome> EvictOwnPod(const cache::Services& services, const kube::Meta& pod, const std::stop_token& stop) {
-  const auto reply = services.api.Do(kube::Eviction(pod.key, pod.uid), stop);
+  const auto reply = cache::EvictPod(services.caches, services.api, {pod, ""}, services.clock.Now(), stop);
+  if (reply && !*reply) return kube::Outcome::Requeue(cache::kFrozenRetry);
   if (!reply && kube::IsBlockedByBudget(reply.error())) return kube::Outcome::Requeue(kOwnBudgetRetry);
   if (!reply && reply.error().kind == ErrorKind::kNotFound) return kube::Outcome::AwaitChange();
   if (!reply) return Fail(reply.error());

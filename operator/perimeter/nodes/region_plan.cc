@@ -12,6 +12,7 @@
 #include "operator/api/kstatus.h"
 #include "operator/perimeter/gate/declared.h"
 #include "operator/perimeter/gate/gate_status.h"
+#include "operator/perimeter/nodes/emergency_status.h"
 #include "operator/perimeter/qualification/attestation_check.h"
 #include "operator/perimeter/qualification/profile_check.h"
 #include "src/base/json_members.h"
@@ -43,6 +44,7 @@ struct Facts {
   RegionView view;
   GateView gate;
   Outlook outlook;  // of the nodes that are in it
+  Hold hold;
   Language language() const { return region.rules.language; }
 };
 
@@ -125,6 +127,8 @@ std::string PodsOutside(const Facts& facts) {
       (left.empty() ? "" : left + (language == Language::kFrench ? " ; " : "; ")) +
       Count(language, MovedFromOutside(facts), {"pod of the region sits", "pods of the region sit"},
             {"pod de la région", "pods de la région"});
+  if (facts.hold.nodes > 0 || facts.region.pause)
+    return Say(language, "{} on nodes outside it", "{} sur des nœuds hors d'elle", pods);
   if (facts.region.on_loss == SovereignRegion::OnLoss::kCordon)
     return Say(language, "{} on nodes outside it; left there (spec.hosting.onLoss.action: Cordon)",
                "{} sur des nœuds hors d'elle ; rien n'y est fait (spec.hosting.onLoss.action : Cordon)", pods);
@@ -259,6 +263,18 @@ Condition Ready(const Facts& facts) {
   return {"Ready", "True", "Qualified", message + and_pods + ExpirySoon(facts)};
 }
 
+// A more specific reason, such as ProfileExpired, stays: it names the cause. A pause alone leaves the region Ready,
+// or the `helm upgrade --wait` that repairs it would fail and be rolled back.
+Condition ReadyUnlessHeld(const Facts& facts) {
+  Condition ready = Ready(facts);
+  if (facts.hold.nodes == 0) return ready;
+  const Condition held = LossHeldCondition(facts.region, facts.hold);
+  if (ready.status == "True" || ready.reason == kPodsOutside || ready.reason == "GateNotProven")
+    return {"Ready", "False", held.reason, held.message};
+  ready.message = held.message + "; " + ready.message;
+  return ready;
+}
+
 Condition Reconciling(const Facts& facts, const api::Health& health) {
   const Language language = facts.language();
   // Also while it is stalled: kstatus reports Terminating before it reads any condition.
@@ -386,6 +402,9 @@ void PlanEvents(const SovereignRegion& region, const std::vector<Condition>& con
       tell(condition.status == "True" ? kube::Event::Type::kNormal : kube::Event::Type::kWarning, condition);
       told_rules.merge(RulesIn(condition.message));
     }
+    if (condition.type == kPausedCondition ||
+        (condition.type == kLossHeldCondition && condition.reason != conditions.front().reason))
+      tell(condition.status == "True" ? kube::Event::Type::kWarning : kube::Event::Type::kNormal, condition);
     if (condition.type == kExpiring && condition.status == "True") {
       Condition told = condition;
       told.reason = kExpiring;
@@ -397,7 +416,7 @@ void PlanEvents(const SovereignRegion& region, const std::vector<Condition>& con
 std::optional<bool> Finalizer(const RegionObservation& observed) {
   const SovereignRegion& region = *observed.region;
   if (!region.meta.deleting) return region.has_finalizer ? std::nullopt : std::optional(true);
-  if (region.has_finalizer && !observed.InUse() && observed.labelled_nodes == 0) return false;
+  if (region.has_finalizer && !observed.InUse() && observed.labelled_nodes == 0 && !observed.has_policies) return false;
   return std::nullopt;
 }
 
@@ -436,7 +455,7 @@ api::Health HealthOf(const Facts& facts, const Condition& ready, const Json& con
     return {State::kStalled, ReasonOf(facts.trouble), CleanText(facts.trouble.message, kConditionMessage / 2)};
   if (!facts.time.qualified()) return {State::kStalled, ToString(facts.time.outside), facts.time.message};
   if (facts.region.meta.deleting) return api::Health::Reconciling(ready);
-  if (ready.reason == "ClaimedByOlderRegion") return api::Health::Stalled(ready);
+  if (ready.reason == "ClaimedByOlderRegion" || facts.hold.nodes > 0) return api::Health::Stalled(ready);
   const bool pods_outside = MovedFromOutside(facts) > 0;
   if (pods_outside && facts.region.on_loss == SovereignRegion::OnLoss::kCordon)
     return {State::kStalled, kPodsOutside, PodsOutside(facts)};
@@ -451,6 +470,17 @@ api::Health HealthOf(const Facts& facts, const Condition& ready, const Json& con
   if (facts.gate.state == GateView::State::kPending)
     return {State::kReconciling, "GateNotProven", facts.gate.self_tested.message};
   return {};
+}
+
+void PlanHoldAndPause(const Facts& facts, RegionPlan& plan) {
+  plan.held_nodes = facts.hold.nodes;
+  plan.wake_nodes = plan.wake_nodes || (facts.hold.nodes > 0 && facts.hold.has_others);
+  const auto& pause = facts.region.pause;
+  if (!pause) return;
+  for (const WallTime time : {pause->WarnAt(), pause->until})
+    if (facts.now < time) LookAgain(plan, time - facts.now);
+  // An invalid spec cannot be compiled, so its policies keep warning. The pause then shows as overdue.
+  plan.ends_pause = facts.now >= pause->until && SpecProblem(facts.region).empty();
 }
 
 void PlanExpiry(const Facts& facts, RegionPlan& plan) {
@@ -483,11 +513,14 @@ RegionPlan PlanRegion(const RegionObservation& observed, WallTime now) {
               .now = now,
               .view = View(observed, evidence),
               .gate = ViewGate(region, observed.proof, observed.unwritten.gate, before, now),
-              .outlook = {}};
+              .outlook = {},
+              .hold = HoldOf(region, observed.nodes, now)};
   facts.outlook = OutlookOf(region, facts.view.qualified, evidence);
   PlanExpiry(facts, plan);
+  PlanHoldAndPause(facts, plan);
+  if (observed.has_policies && !observed.InUse()) LookAgain(plan, std::chrono::milliseconds(250));
   const Json conditions_before = api::ConditionsOf(before);
-  const Condition ready = Ready(facts);
+  const Condition ready = ReadyUnlessHeld(facts);
   const api::Health health = HealthOf(facts, ready, conditions_before, plan);
   std::vector<Condition> conditions = {ready, Reconciling(facts, health), Stalled(facts, health),
                                        facts.gate.self_tested, FullyDeclared(region)};
@@ -496,6 +529,10 @@ RegionPlan PlanRegion(const RegionObservation& observed, WallTime now) {
   // One that is there is not ours alone to leave out: it is put right.
   if (!region.attestation.authorities.empty() || api::HasType(conditions_before, kExpiring))
     conditions.push_back(Expiring(facts));
+  if (facts.hold.nodes > 0 || api::HasType(conditions_before, kLossHeldCondition))
+    conditions.push_back(LossHeldCondition(region, facts.hold));
+  if (region.pause || api::HasType(conditions_before, kPausedCondition))
+    conditions.push_back(PausedCondition(region, now));
   for (Condition& condition : conditions) condition.message = CleanText(condition.message, kConditionMessage);
 
   Json outside = OutsideJson(facts.view);
@@ -506,6 +543,8 @@ RegionPlan PlanRegion(const RegionObservation& observed, WallTime now) {
                  {"workloads", observed.user_count},
                  {"conditions", api::ConditionsJson(conditions, conditions_before, region.meta.generation, now)}};
   if (AnyOutside(facts)) status["podsOutside"] = observed.pods_outside + observed.bare_outside;
+  if (facts.hold.nodes > 0)
+    status["hold"] = {{"nodes", facts.hold.nodes}, {"lastLoss", FormatTime(facts.hold.last_loss)}};
   if (omitted > 0) status["outsideOmitted"] = omitted;
   if (observed.namespaces) status["namespaces"] = NamespacesJson(*observed.namespaces);
   AddUnguarded(observed.unwritten, status);
@@ -517,8 +556,9 @@ RegionPlan PlanRegion(const RegionObservation& observed, WallTime now) {
   if (!observed.audit && before.is_object() && before.contains("audit") && before["audit"].is_object())
     status["audit"] = before["audit"];
   if (observed.namespaces) MarkOutdatedAudit(AuditScope(region.meta, observed.namespaces->governed), status);
-  plan.status_patch = kube::StatusPatch(
-      before, std::move(status), {"outside", "outsideOmitted", "podsOutside", "namespaces", "gate", "violations"});
+  plan.status_patch =
+      kube::StatusPatch(before, std::move(status),
+                        {"outside", "outsideOmitted", "podsOutside", "namespaces", "gate", "violations", "hold"});
 
   PlanEvents(region, conditions, conditions_before, plan);
   return plan;

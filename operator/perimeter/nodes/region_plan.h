@@ -37,6 +37,7 @@ struct RegionObservation {
   WriteFailures::View unwritten = {};       // of its gate, and of the guards of its namespaces
   Attestations attestations = {};           // of all nodes, where any region takes anybody's word
   std::string failing_watches = {};         // resources whose caches are stale; "" for none
+  bool has_policies = false;  // while deleting: the operator has yet to delete admission policies or NetworkPolicies
 
   bool InUse() const { return user_count > 0 || pod_count > 0; }
 };
@@ -48,8 +49,11 @@ struct RegionPlan {
   // object goes).
   Json status_patch;
   std::vector<kube::Event> events;  // on the region, when Ready's status or reason changed
-  // Its profile has expired, and nodes still carry its label: no change of an object tells them of that.
+  // Its profile has expired, and nodes still carry its label: no change of an object tells them of that. The same of
+  // nodes that were lost just before a hold began.
   bool wake_nodes = false;
+  bool ends_pause = false;  // spec.pause has expired: remove it, which enqueues every controller
+  std::size_t held_nodes = 0;
   // Before the region's profile expires, an attestation of one of its nodes ends (or soon will), or the proof of its
   // gate is too old; every other input is watched.
   std::optional<Duration> look_again;

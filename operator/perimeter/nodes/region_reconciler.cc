@@ -4,10 +4,12 @@
 #include <nlohmann/json.hpp>
 #include <unordered_set>
 
+#include "operator/perimeter/gate/gate_plan.h"
 #include "operator/perimeter/nodes/region_plan.h"
 #include "operator/perimeter/qualification/attestation_check.h"
 #include "src/base/log.h"
 #include "src/kube/apply.h"
+#include "src/kube/list.h"
 #include "src/kube/status.h"
 
 namespace rempart::perimeter {
@@ -20,6 +22,31 @@ constexpr char kCreatedMetric[] = "rempart_region_created_timestamp_seconds";
 constexpr char kNamespacesMetric[] = "rempart_region_namespaces";
 constexpr char kWorkloadsMetric[] = "rempart_region_workloads";
 constexpr char kPodsOutsideMetric[] = "rempart_region_pods_outside";
+constexpr char kHeldMetric[] = "rempart_region_held_nodes";
+constexpr char kPauseMetric[] = "rempart_region_pause_end_timestamp_seconds";
+constexpr Duration kUncachedPodsPoll = std::chrono::seconds(5);
+
+void SetEmergencyMetrics(Metrics& metrics, const api::SovereignRegion& region, const RegionPlan& plan) {
+  const MetricLabels labels = {{"region", region.meta.key.name}};
+  metrics.GetGauge(kHeldMetric, "Lost nodes that keep their pods until an admin confirms the loss.", labels)
+      .Set(static_cast<double>(plan.held_nodes));
+  metrics.GetGauge(kPauseMetric, "When the region's pause ends; 0 without a pause.", labels)
+      .Set(region.pause ? std::chrono::duration<double>(region.pause->until.time_since_epoch()).count() : 0);
+}
+
+// Adds the unfinished pods of the first governed namespace that has any.
+Status AddUncachedPods(kube::Api& api, RegionObservation& observed, const std::stop_token& stop) {
+  if (!observed.namespaces) return {};
+  const auto add = [&](kube::View object) {
+    const auto pod = api::DecodeAnyPod(object);
+    if (pod && !pod->ended() && !pod->mirror && ++observed.pod_count <= kMaxCollected)
+      observed.pods.push_back(pod->meta.key.ToString());
+  };
+  for (const std::string& ns : observed.namespaces->governed)
+    if (Status listed = kube::ForEachListed(api, api::kPods, {.ns = ns}, add, stop); !listed || observed.InUse())
+      return listed;
+  return {};
+}
 
 void SetAdmissionMetrics(Metrics& metrics, const cache::Caches& caches, const RegionObservation& observed) {
   const api::SovereignRegion& region = *observed.region;
@@ -33,8 +60,9 @@ void SetAdmissionMetrics(Metrics& metrics, const cache::Caches& caches, const Re
   // An alert expects a self-test while this gauge is above 0. None runs in a region or namespace that is being deleted.
   if (region.meta.deleting) metrics.RemoveGauge(kNamespacesMetric, labels);
   if (!SpecProblem(region).empty()) return;  // the policies of the last valid spec stay
-  metrics.GetGauge(kEnforcingMetric, "1 if the region's spec.enforcement is Enforce, else 0.", labels)
-      .Set(region.rules.enforcement == api::RegionRules::Enforcement::kEnforce ? 1 : 0);
+  metrics
+      .GetGauge(kEnforcingMetric, "1 if the region's spec.enforcement is Enforce and it is not paused, else 0.", labels)
+      .Set(region.rules.enforcement == api::RegionRules::Enforcement::kEnforce && !region.pause ? 1 : 0);
   if (region.meta.deleting || !observed.namespaces) return;
   const auto active = std::ranges::count_if(observed.namespaces->governed, [&](const std::string& name) {
     const auto ns = caches.namespaces.Get({"", name});
@@ -81,6 +109,7 @@ RegionObservation Observe(const cache::Caches& caches, AttestationBook& book, Re
   if (observed.region->meta.deleting) {  // only then does its status name them
     observed.users = FirstNames(workloads);
     observed.pods = FirstNames(pods);
+    observed.labelled_nodes += caches.LostNodesWithLabel(name).size();
   }
   return observed;
 }
@@ -111,7 +140,8 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
     if (extension_.forget) extension_.forget(context.key().name);
     metrics_.RemoveGauge("rempart_region_nodes", {{"region", context.key().name}, {"state", "qualified"}});
     metrics_.RemoveGauge("rempart_region_nodes", {{"region", context.key().name}, {"state", "outside"}});
-    for (const char* name : {kEnforcingMetric, kCreatedMetric, kNamespacesMetric, kWorkloadsMetric, kPodsOutsideMetric})
+    for (const char* name : {kEnforcingMetric, kCreatedMetric, kNamespacesMetric, kWorkloadsMetric, kPodsOutsideMetric,
+                             kHeldMetric, kPauseMetric})
       metrics_.RemoveGauge(name, {{"region", context.key().name}});
     return kube::Outcome::AwaitChange();
   }
@@ -126,7 +156,11 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
     auto namespaces = NamespacesOf(*region, observed.regions, caches_.namespaces.List(), *identity);
     if (namespaces.known) observed.namespaces = std::move(namespaces);
   }
+  const Result<bool> polls = region->meta.deleting ? ObserveDeletion(observed, context.stop()) : false;
+  if (!polls) return Fail(polls.error());
   RegionPlan plan = PlanRegion(observed, clock_.Now());
+  if (*polls) plan.look_again = std::min(plan.look_again.value_or(kUncachedPodsPoll), kUncachedPodsPoll);
+  SetEmergencyMetrics(metrics_, *region, plan);
   if (extension_.plan && plan.finalizer != false) extension_.plan(*region, plan);
   CountMetrics(region->meta.key.name, observed.labelled_nodes,
                observed.nodes.size() - std::min(observed.nodes.size(), observed.labelled_nodes));
@@ -152,12 +186,46 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
     context.Wrote(caches_.regions, *written);
   }
   for (auto& event : plan.events) events_.Record(std::move(event));  // what a status says that was written
+  if (plan.ends_pause) {
+    if (auto ended = EndPause(*region, context); !ended) return Fail(std::move(ended.error()));
+  }
   // Last: taking the finalizer off may end the object.
   if (plan.finalizer == false) {
     if (auto done = WriteFinalizer(*region, false, context); !done) return Fail(std::move(done.error()));
   }
   if (plan.look_again) return kube::Outcome::Requeue(*plan.look_again);
   return kube::Outcome::AwaitChange();
+}
+
+Result<bool> RegionReconciler::ObserveDeletion(RegionObservation& observed, const std::stop_token& stop) {
+  const api::SovereignRegion& region = *observed.region;
+  const std::string& name = region.meta.key.name;
+  const bool lists = !observed.InUse() && region.rules.enforcement == api::RegionRules::Enforcement::kEnforce;
+  if (lists) {
+    if (const auto identity = identity_.Get(stop); !identity) return Fail(identity.error());
+    if (const Status listed = AddUncachedPods(api_, observed, stop); !listed) return Fail(listed.error());
+  }
+  caches_.NoteUncachedPods(region, observed.InUse());
+  // The operator may be uninstalled as soon as the region is gone, so its objects must be deleted first.
+  const auto is_its_guard = [&](const auto& one) { return one->ours && one->region == name && !one->meta.deleting; };
+  observed.has_policies = !PlanRemoval(caches_.GateOf(name), true).empty() ||
+                          std::ranges::any_of(caches_.network_guards.List(), is_its_guard);
+  std::unique_lock lock(mutex_);
+  const bool changed = observed.InUse() ? leaving_.erase(region.meta.uid) > 0 : leaving_.insert(region.meta.uid).second;
+  lock.unlock();
+  if (changed && wake_.leaving) wake_.leaving(name);
+  return lists && observed.InUse();
+}
+
+Status RegionReconciler::EndPause(const api::SovereignRegion& region, kube::ReconcileContext& context) {
+  // The test fails if an admin has just extended the pause.
+  const Json patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", region.meta.generation}},
+                                  {{"op", "remove"}, {"path", "/spec/pause"}}});
+  auto reply = api_.Patch(api::kRegions, region.meta.key, kube::PatchType::kJson, patch.dump(), false, context.stop());
+  if (!reply) return Fail(std::move(reply.error()));
+  if (const auto version = kube::ResourceVersionOf(reply->body)) context.Wrote(caches_.regions, *version);
+  log::Warn("the pause has expired", {{"region", region.meta.key.name}});
+  return {};
 }
 
 // A plain list that others have entries in, replaced as it was seen. Not by server-side apply, which could not take off

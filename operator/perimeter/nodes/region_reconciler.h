@@ -5,6 +5,7 @@
 #include <string>
 #include <unordered_map>
 
+#include <set>
 #include "operator/cache/caches.h"
 #include "operator/perimeter/gate/audit_summary.h"
 #include "operator/perimeter/gate/gate_proof.h"
@@ -19,6 +20,7 @@
 
 namespace rempart::perimeter {
 
+struct RegionObservation;
 struct RegionPlan;
 
 // Thread-safe: one key is never on two threads, what is shared between keys is locked.
@@ -30,6 +32,7 @@ class RegionReconciler {
     std::function<void(const std::string& region)> workloads;
     // It is being deleted, and its last workload and pod are gone, or its hosting profile expired: they are given up.
     std::function<void(const std::string& region)> nodes;
+    std::function<void(const std::string& region)> leaving{};  // see RegionSignals::leaving
   };
   RegionReconciler(cache::Caches& caches, kube::Api& api, kube::EventRecorder& events, Clock& clock, Metrics& metrics,
                    RegionNodes& region_nodes, AttestationBook& book, OperatorIdentity& identity,
@@ -52,6 +55,9 @@ class RegionReconciler {
   // Gives the resourceVersion that the region then has.
   Result<std::uint64_t> WriteFinalizer(const api::SovereignRegion& region, bool present,
                                        kube::ReconcileContext& context);
+  // Returns whether only pods that no watch reports keep the deleted region in use.
+  Result<bool> ObserveDeletion(RegionObservation& observed, const std::stop_token& stop);
+  Status EndPause(const api::SovereignRegion& region, kube::ReconcileContext& context);
   void CountMetrics(const std::string& region, std::size_t qualified, std::size_t outside);
   void NoteNodes(const std::string& region, bool any);
 
@@ -72,6 +78,7 @@ class RegionReconciler {
   Extension extension_;
   std::mutex mutex_;
   std::unordered_map<std::string, bool> has_nodes_;
+  std::set<std::string> leaving_;  // uids
 };
 
 }  // namespace rempart::perimeter

@@ -25,6 +25,7 @@ Json AsObject(const api::Node& node) {
   label(api::kExcludeFromBalancers, node.excluded ? "true" : "");
   label(api::kNodeLostSinceLabel, node.lost_since_label);
   label(api::kNodeLostRegionLabel, node.lost_region_label);
+  label(api::kNodeLossLabel, node.loss_label);
   label(api::kNodeCordonedLabel, node.cordoned_label);
   Json object = {{"metadata", {{"name", node.meta.key.name}, {"labels", labels}}},
                  {"spec", {{"providerID", node.provider_id}}}};
@@ -63,6 +64,7 @@ api::Node Patched(const api::Node& node, const Json& patch) {
   after.country_label = Text(labels, api::kNodeCountryLabel);
   after.lost_since_label = Text(labels, api::kNodeLostSinceLabel);
   after.lost_region_label = Text(labels, api::kNodeLostRegionLabel);
+  after.loss_label = Text(labels, api::kNodeLossLabel);
   after.cordoned_label = Text(labels, api::kNodeCordonedLabel);
   after.kept_topology_region = Text(labels, api::kKeptTopologyRegion);
   after.kept_topology_zone = Text(labels, api::kKeptTopologyZone);

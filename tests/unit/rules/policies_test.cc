@@ -21,15 +21,40 @@ Policy Named(const std::string& gate, const api::SovereignRegion& region = test:
   return {};
 }
 
+TEST(Policies, MissingParametersDenyNoPodOrVolumeOutsideTheRegion) {
+  PolicyContext context = test::Context();
+  context.rules.staged_releases = true;
+  for (const int namespaces : {0, 10, 10'000}) {
+    context.governed.emplace();
+    for (int i = 0; i < namespaces; ++i) context.governed->push_back(fmt::format("tenant-{}", i));
+    for (const auto& all : {PoliciesOf(test::Region(), context), TemplatePoliciesOf(test::Region(), context),
+                            ReleasePoliciesOf(test::Region(), context)}) {
+      for (const auto& [name, policy, binding] : all) {
+        const Json& spec = policy["spec"];
+        if (name.contains(".volumes.")) {
+          EXPECT_EQ(spec.contains("paramKind"), namespaces == 10'000);
+          EXPECT_EQ(spec["failurePolicy"], namespaces == 10'000 ? "Ignore" : "Fail");
+        } else if (spec.contains("paramKind") && !name.contains(".nodeproxy.") && !name.contains(".clusterpolicies.")) {
+          EXPECT_EQ(spec["matchConstraints"].value("namespaceSelector", Json()),
+                    NamespaceSelectorOf(test::Region(), context))
+              << name;
+        }
+      }
+    }
+  }
+}
+
 TEST(Policies, OneAGateWithAllItsRules) {
   std::vector<std::string> names;
-  for (const auto& policy : PoliciesOf(test::Region(), test::Context())) {
+  PolicyContext context = test::Context();
+  context.governed = {"acme"};
+  for (const auto& policy : PoliciesOf(test::Region(), context)) {
     names.push_back(policy.name);
     EXPECT_EQ(policy.policy["metadata"]["name"], policy.name);
     EXPECT_EQ(policy.binding["metadata"]["name"], policy.name);
     EXPECT_EQ(policy.binding["spec"]["policyName"], policy.name);
     EXPECT_EQ(policy.policy["spec"]["failurePolicy"], "Fail");
-    EXPECT_EQ(policy.policy["metadata"]["ownerReferences"][0]["uid"], "uid-of-region");
+    EXPECT_EQ(policy.policy["metadata"]["annotations"]["rempart.dev/region-uid"], "uid-of-region");
     EXPECT_EQ(policy.policy["spec"]["validations"].size(), 1U);
   }
   EXPECT_THAT(

@@ -24,6 +24,7 @@ struct Case {
   std::string namespace_region, workload;
   Rules rules{"france", true};
   std::vector<KeyOperation> needs{KeyOperation::kEncrypt};
+  bool paused = false;
 
   std::optional<Refusal> Evaluate() const {
     AccessSnapshot snapshot;
@@ -32,6 +33,7 @@ struct Case {
     if (key) snapshot.key = std::make_shared<const api::TenantKey>(*key);
     snapshot.namespace_region = namespace_region;
     snapshot.workload = workload;
+    snapshot.paused = paused;
     if (auto refusal = EvaluateSession(session, caller, snapshot, rules)) return refusal;
     return EvaluateUse(session, "payments", needs, snapshot, rules);
   }
@@ -67,6 +69,18 @@ TEST(Access, APodThatTheKeyAllowsOnANodeOfItsRegion) {
               c.workload = "web";
             }),
             "");
+}
+
+TEST(Access, PauseServesOnlyNodesThatThisRegionLost) {
+  for (const bool paused : {false, true}) {
+    for (const std::string lost_by : {"", "france", "germany"}) {
+      Case c;
+      c.paused = paused;
+      c.node->region.clear();
+      c.node->lost_region = lost_by;
+      EXPECT_EQ(c.Answer(), paused && lost_by == "france" ? "" : "NodeOutside " + kDenied);
+    }
+  }
 }
 
 TEST(Access, TheSession) {

@@ -136,11 +136,13 @@ TEST_F(GateReconcilerTest, ParametersThenPoliciesThenBindingsAndThenNothing) {
                                   "create validatingadmissionpolicies france.nodes.rempart.dev",
                                   "create validatingadmissionpolicies france.namespaces.rempart.dev",
                                   "create validatingadmissionpolicies france.support.rempart.dev",
+                                  "create validatingadmissionpolicies france.deletions.rempart.dev",
                                   "create validatingadmissionpolicybindings france.pods.rempart.dev",
                                   "create validatingadmissionpolicybindings france.bindings.rempart.dev",
                                   "create validatingadmissionpolicybindings france.nodes.rempart.dev",
                                   "create validatingadmissionpolicybindings france.namespaces.rempart.dev",
-                                  "create validatingadmissionpolicybindings france.support.rempart.dev"));
+                                  "create validatingadmissionpolicybindings france.support.rempart.dev",
+                                  "create validatingadmissionpolicybindings france.deletions.rempart.dev"));
   EXPECT_TRUE(outcome);
   const Json parameters = server.objects.at({api::GateKind::kParameters, "france"});
   EXPECT_EQ(parameters["spec"]["nodes"], Json({{"n1", true}}));
@@ -269,8 +271,57 @@ TEST_F(GateReconcilerTest, FailuresAreTriedAgain) {
   Look();
   EXPECT_FALSE(outcome);
   server.failing = false;
-  EXPECT_EQ(Look().size(), 11U);
+  EXPECT_EQ(Look().size(), 13U);
   EXPECT_TRUE(outcome);
+}
+
+TEST_F(GateReconcilerTest, FailedWritesNeverLetAPauseLiftPlacement) {
+  using Key = std::pair<api::GateKind, std::string>;
+  const Key usual{api::GateKind::kBinding, "france.bindings.rempart.dev"};
+  const Key paused{api::GateKind::kBinding, "france.pausedbindings.rempart.dev"};
+  const auto action = [&] { return server.objects.at(usual)["spec"]["validationActions"][0]; };
+  api::SovereignRegion region = Region();
+  region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
+  Put(region);
+  Look();
+  region.pause = api::Pause{clock.Now(), clock.Now() + std::chrono::hours(1), "why"};
+  Put(region);
+  server.refused.emplace(paused, Error::Invalid("no"));
+  Look();
+  EXPECT_EQ(action(), "Deny");
+  server.refused.clear();
+  Look();
+  EXPECT_EQ(action(), "Warn");
+
+  clock.Advance(std::chrono::hours(1));
+  server.refused.emplace(usual, Error::Invalid("no"));
+  Look();
+  EXPECT_TRUE(server.objects.contains(paused));
+  server.refused.clear();
+  Look();
+  EXPECT_EQ(action(), "Deny");
+  EXPECT_FALSE(server.objects.contains(paused));
+}
+
+TEST_F(GateReconcilerTest, KeysStayProtectedWithoutTheirStatefulSetAndRegion) {
+  const std::pair<api::GateKind, std::string> binding{api::GateKind::kBinding, "france.keydeletions.rempart.dev"};
+  auto& sets = caches.Children(api::ChildKind::kStatefulSet);
+  api::Child keys;
+  keys.is_key_service = true;
+  Put(Region());
+  for (const std::string ns : {"acme", "rempart-system"}) {
+    keys.meta.key = {ns, "rempart-keys"};
+    sets.Put(keys);
+    Look();
+    EXPECT_EQ(server.objects.contains(binding), ns != "acme");
+  }
+  sets.Remove(keys.meta.key, 0);
+  Look();
+  reconciler.KeepKeyProtection();
+  caches.regions.Remove({"", "france"}, 0);
+  Look();
+  EXPECT_TRUE(server.objects.contains(binding));
+  EXPECT_EQ(server.objects.size(), 2U);
 }
 
 // A rule that the server does not take must not keep the others from being held to.
@@ -278,9 +329,9 @@ TEST_F(GateReconcilerTest, WhatIsRefusedKeepsNothingElseFromBeingWrittenAndIsTol
   Put(Region());
   const auto bindings = std::pair(api::GateKind::kPolicy, std::string("france.bindings.rempart.dev"));
   server.refused.emplace(bindings, Error::Invalid("the cost of the rules is too high"));
-  EXPECT_EQ(Look().size(), 11U) << "all of it is tried";
+  EXPECT_EQ(Look().size(), 13U) << "all of it is tried";
   EXPECT_FALSE(outcome) << "tried again, slowly";
-  EXPECT_EQ(server.objects.size(), 10U);
+  EXPECT_EQ(server.objects.size(), 12U);
   EXPECT_EQ(failures.Of("france").gate, "the cost of the rules is too high");
   EXPECT_EQ(told, 1);
   EXPECT_EQ(proofs.Written("france")->uid, "") << "the spec is not carried out";
@@ -313,7 +364,7 @@ TEST_F(GateReconcilerTest, WithoutParametersThereIsNoGate) {
   EXPECT_THAT(Look(), ElementsAre("create perimeterparameters france"));
   EXPECT_EQ(failures.Of("france").gate, "no right");
   server.refused.clear();
-  EXPECT_EQ(Look().size(), 11U);
+  EXPECT_EQ(Look().size(), 13U);
   // Old ones are parameters all the same.
   caches.nodes.Put(Next(Labelled(Node("n1"))));
   auto region = Region();

@@ -140,7 +140,7 @@ TEST(GuardPolicy, OnlyARegionThatEnforcesAndDeclaresEgressHasOne) {
   const Json policy = Json::parse(plan.policy);
   EXPECT_EQ(policy["metadata"]["name"], "rempart-default-deny");
   EXPECT_EQ(policy["metadata"]["namespace"], "acme");
-  EXPECT_EQ(policy["metadata"]["ownerReferences"][0]["uid"], "uid-of-france");
+  EXPECT_FALSE(policy["metadata"].contains("ownerReferences")) << "a foreground deletion would delete it";
   EXPECT_EQ(policy["spec"].dump(),
             R"({"egress":[{"to":[{"podSelector":{}}]},)"
             R"({"ports":[{"port":53,"protocol":"UDP"},{"port":53,"protocol":"TCP"}],"to":[{"namespaceSelector":)"

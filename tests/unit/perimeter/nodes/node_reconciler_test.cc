@@ -44,6 +44,7 @@ struct Events final : kube::EventRecorder {
 struct NodeReconcilerTest : ::testing::Test {
   NodeReconcilerTest() {
     caches.regions.Put(Next(Region()));
+    caches.nodes.Put(Next(Labelled(test::Node("fr-1"))));  // so that the loss of one node is not held
     Put("p");
   }
   // A pod that is older than all.

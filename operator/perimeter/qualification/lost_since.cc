@@ -1,4 +1,4 @@
-#include "operator/perimeter/nodes/lost_since.h"
+#include "operator/perimeter/qualification/lost_since.h"
 
 #include <fmt/format.h>
 

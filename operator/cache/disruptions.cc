@@ -1,0 +1,52 @@
+#include "operator/cache/disruptions.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "operator/api/names.h"
+#include "src/kube/evict.h"
+
+namespace rempart::cache {
+namespace {
+
+bool IsRegionPaused(const Caches& caches, const std::string& name, WallTime now) {
+  const auto region = caches.regions.Get({"", name});
+  return region && region->PausedAt(now);
+}
+
+bool IsSuspended(const Caches& caches, const Disruption& disruption, WallTime now) {
+  if (disruption.region.empty())
+    return std::ranges::any_of(caches.regions.List(),
+                               [&](const RegionPtr& one) { return IsFrozen(caches, one->meta.key.name, now); });
+  if (disruption.outside_node.empty()) return IsFrozen(caches, disruption.region, now);
+  const auto node = caches.nodes.Get({"", disruption.outside_node});
+  return IsRegionPaused(caches, disruption.region, now) ||
+         (node && node->IsLossSuspended() && node->lost_region_label == disruption.region);
+}
+
+}  // namespace
+
+bool IsFrozen(const Caches& caches, const std::string& region, WallTime now) {
+  return IsRegionPaused(caches, region, now) || caches.AnyHeldNode(region);
+}
+
+Result<bool> EvictPod(const Caches& caches, kube::Api& api, const Disruption& disruption, WallTime now,
+                      const std::stop_token& stop) {
+  if (IsSuspended(caches, disruption, now)) return false;
+  const kube::Meta& pod = disruption.pod;
+  kube::Api::Call call = kube::Eviction(pod.key, pod.uid);
+  if (disruption.force_grace_seconds) {
+    call.method = "DELETE";
+    call.target = api::kPods.Path(pod.key.ns, pod.key.name);
+    call.doing = "delete pod " + pod.key.ToString();
+    call.body = Json{{"apiVersion", "v1"},
+                     {"kind", "DeleteOptions"},
+                     {"gracePeriodSeconds", *disruption.force_grace_seconds},
+                     {"preconditions", {{"uid", pod.uid}}}}
+                    .dump();
+  }
+  if (const auto reply = api.Do(call, stop); !reply) return Fail(reply.error());
+  return true;
+}
+
+}  // namespace rempart::cache

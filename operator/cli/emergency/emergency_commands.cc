@@ -1,0 +1,187 @@
+#include "operator/cli/emergency/emergency_commands.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include "operator/api/names.h"
+#include "operator/api/tenant_key.h"
+#include "operator/checks/context.h"
+#include "operator/cli/common/field_managers.h"
+#include "operator/cli/emergency/pause_admission.h"
+#include "operator/perimeter/qualification/lost_since.h"
+#include "src/base/json_members.h"
+#include "src/kube/list_decoded.h"
+
+namespace rempart::cli {
+namespace {
+
+constexpr Duration kSyncTimeout = std::chrono::seconds(10);
+constexpr Duration kSyncRetry = std::chrono::milliseconds(250);
+constexpr Duration kPolicyRefresh = std::chrono::milliseconds(1200);  // API servers reload their policies each second
+constexpr std::size_t kMaxNodesNamed = 20;
+
+struct StoredRegion {
+  Json object;
+  perimeter::RegionPtr spec;
+};
+
+Result<StoredRegion> RegionIn(const Result<kube::Reply>& reply) {
+  if (!reply) return Fail(reply.error());
+  const auto object = kube::ParseAnswerJson(reply->body);
+  if (!object) return Fail(object.error());
+  const auto view = kube::ParseOnThread(reply->body);
+  auto region = view ? api::DecodeSovereignRegion(*view) : Fail(view.error());
+  if (!region) return Fail(region.error());
+  return StoredRegion{*object, std::make_shared<const api::SovereignRegion>(*std::move(region))};
+}
+
+// An outdated CRD would drop the field without Strict.
+Result<StoredRegion> PatchRegion(const EmergencyArguments& arguments, const Json& patch, kube::Api& api) {
+  const std::string query =
+      fmt::format("{}&fieldValidation=Strict{}", kPluginManagerQuery, arguments.dry_run ? "&dryRun=All" : "");
+  auto region = RegionIn(api.Patch(api::kRegions, {"", arguments.region}, kube::PatchType::kMerge, CompactJson(patch),
+                                   false, {}, {}, query));
+  if (!region && region.error().message.contains("unknown field"))
+    return Fail(
+        Error::Invalid("the SovereignRegion CRD is older than this plugin: apply Rempart's current CRDs first"));
+  return region;
+}
+
+struct NodeNames {
+  std::vector<std::string> serving, held;  // serving: qualified, or kept by a hold or a pause
+  WallTime last_loss{};                    // of the held ones
+};
+
+Result<NodeNames> ReadNodeNames(kube::Api& api, const std::string& region) {
+  NodeNames names;
+  const Status listed = kube::ForEachDecoded(api, api::kNodes, api::DecodeNode, [&](const api::Node& node) {
+    const bool kept = node.IsLossSuspended() && node.lost_region_label == region;
+    if (kept || node.region_label == region) names.serving.push_back(node.meta.key.name);
+    if (!kept || !node.IsHeld()) return;
+    names.held.push_back(node.meta.key.name);
+    names.last_loss = std::max(names.last_loss, perimeter::ParseLostSince(node.lost_since_label).value_or(WallTime()));
+  });
+  if (!listed) return Fail(listed.error());
+  return names;
+}
+
+bool OperatorHasApplied(const api::SovereignRegion& region, kube::Api& api) {
+  const auto stored = RegionIn(api.Get(api::kRegions, region.meta.key, {}));
+  if (!stored) return false;
+  const checks::RegionStatus status = checks::ReadRegionStatus(stored->object);
+  return status.current && status.self_tested && status.self_tested->status != "False" &&
+         perimeter::SpecProblem(region).empty();
+}
+
+// An admin who may edit only the region depends on the operator.
+Status AwaitAdmission(const perimeter::RegionPtr& region, const EnforceDeps& deps) {
+  for (const WallTime deadline = deps.now() + kSyncTimeout;; deps.pause(kSyncRetry)) {
+    const auto nodes = ReadNodeNames(deps.api, region->meta.key.name);
+    Status synced = nodes ? SyncAdmissionWithPause(deps.api, region, nodes->serving) : Fail(nodes.error());
+    if (synced || (synced.error().kind == ErrorKind::kDenied && OperatorHasApplied(*region, deps.api))) break;
+    if (deps.now() >= deadline) return synced;
+  }
+  deps.pause(kPolicyRefresh);  // no event reports the reload
+  return {};
+}
+
+CommandResult SetPause(const EmergencyArguments& arguments, const Json& pause, const std::string& done,
+                       const EnforceDeps& deps) {
+  const auto region = PatchRegion(arguments, {{"spec", {{"pause", pause}}}}, deps.api);
+  if (!region) return Unusable(region.error().message);
+  if (arguments.dry_run) return {"Dry run: the API server accepts the change. The region is unchanged.\n"};
+  if (const Status applied = AwaitAdmission(region->spec, deps); !applied)
+    return Unusable(
+        "spec.pause is updated, but admission is not: start the operator, or run this command again as a cluster "
+        "admin: " +
+        applied.error().message);
+  return {done};
+}
+
+CommandResult PauseRegion(const EmergencyArguments& arguments, const EnforceDeps& deps) {
+  const auto length = api::ParseKeyPeriod(arguments.duration);
+  if (!length || *length < std::chrono::seconds(1) || *length > api::kMaxPause)
+    return Unusable("--for: give a duration from 1s to 7d, such as 4h");
+  if (arguments.reason.find_first_not_of(" \t\n") == std::string::npos ||
+      api::CountCharacters(arguments.reason) > api::kMaxPauseReason)
+    return Unusable(fmt::format("--reason: say why, in at most {} characters", api::kMaxPauseReason));
+  const WallTime now = deps.now();
+  const std::string until = FormatTime(now + *length);
+  return SetPause(arguments, {{"since", FormatTime(now)}, {"until", until}, {"reason", arguments.reason}},
+                  fmt::format("Region {0} is paused until {1}.\n"
+                              "Nothing is evicted or rolled out, and lost nodes run pods and use keys again.\n"
+                              "Admission only warns, except for placement, access and privileged pods.\n"
+                              "To end the pause earlier: kubectl rempart resume {0}\n",
+                              arguments.region, until),
+                  deps);
+}
+
+CommandResult ResumeRegion(const EmergencyArguments& arguments, const EnforceDeps& deps) {
+  std::string done = fmt::format("Region {} is not paused: its rules apply.\n", arguments.region);
+  if (const auto nodes = ReadNodeNames(deps.api, arguments.region); nodes && !nodes->held.empty())
+    done += fmt::format("A mass loss is still held, so new pods and keys are denied on {}.\n",
+                        checks::Examples(nodes->held, kMaxNodesNamed));
+  return SetPause(arguments, nullptr, done, deps);
+}
+
+CommandResult ConfirmLoss(const EmergencyArguments& arguments, const EnforceDeps& deps) {
+  const auto region = RegionIn(deps.api.Get(api::kRegions, {"", arguments.region}, {}));
+  if (!region) return Unusable(region.error().message);
+  const auto nodes = ReadNodeNames(deps.api, arguments.region);
+  if (!nodes) return Unusable(nodes.error().message);
+  if (nodes->held.empty())
+    return {fmt::format("Region {} holds no loss: there is nothing to confirm.\n", arguments.region)};
+  const api::SovereignRegion& spec = *region->spec;
+  deps.show(fmt::format("Region {} would give up {} of its {} nodes: {}.\n{}{}.\n", arguments.region,
+                        nodes->held.size(), nodes->serving.size(), checks::Examples(nodes->held, kMaxNodesNamed),
+                        spec.on_loss == api::SovereignRegion::OnLoss::kCordon
+                            ? "They would be cordoned"
+                            : "Its pods there would be evicted after " + FormatDuration(spec.grace_period),
+                        spec.pause ? ", once the pause has ended" : ""));
+  const Json patch = {{"spec", {{"hosting", {{"onLoss", {{"confirmedUntil", FormatTime(nodes->last_loss)}}}}}}}};
+  const auto conflict = FindGitConflict(region->object, patch);
+  if (conflict && conflict->syncs) return {"", "The loss is still held. " + conflict->message, 1};
+  if (!arguments.dry_run && !arguments.yes && !deps.confirm("Confirm this loss?").value_or(false))
+    return {"", "The loss is still held. Fix its cause, or confirm with --yes.\n", 1};
+  if (const auto patched = PatchRegion(arguments, patch, deps.api); !patched) return Unusable(patched.error().message);
+  CommandResult result{arguments.dry_run ? "Dry run: the loss is still held.\n" : "The loss is confirmed.\n"};
+  ReportGitConflict(conflict, result);
+  return result;
+}
+
+}  // namespace
+
+void AddEmergencyCommands(CLI::App& app, EmergencyArguments& arguments) {
+  using Action = EmergencyArguments::Action;
+  const auto add = [&](Action action, const char* name, const char* summary, const char* footer) {
+    auto* command = app.add_subcommand(name, summary);
+    command->footer(footer);
+    command->add_option("REGION", arguments.region, "The SovereignRegion")->required();
+    command->add_flag("--dry-run", arguments.dry_run, "Check that you may do it, and change nothing");
+    command->callback([&arguments, action] { arguments.action = action; });
+    return command;
+  };
+  auto* pause =
+      add(Action::kPause, "pause", "In an emergency: stop evictions and rollouts, and turn denials into warnings",
+          "Works while the operator is down. Pods still run only on the region's present and lost nodes.\n"
+          "Run it again to extend the pause.\n\n"
+          "  kubectl rempart pause france --for 4h --reason 'attestations expired'");
+  pause->add_option("--for", arguments.duration, "How long, at most 7d")->required();
+  pause->add_option("--reason", arguments.reason, "Why, for the status and the report")->required();
+  add(Action::kResume, "resume", "End a region's pause", "  kubectl rempart resume france");
+  add(Action::kConfirmLoss, "confirm-loss", "Confirm a held mass loss of nodes, so that their pods are evicted",
+      "Covers only the nodes that are held now.\n\n"
+      "  kubectl rempart confirm-loss france --dry-run\n"
+      "  kubectl rempart confirm-loss france")
+      ->add_flag("-y,--yes", arguments.yes, "Do not ask");
+}
+
+CommandResult RunEmergency(const EmergencyArguments& arguments, const EnforceDeps& deps) {
+  using Action = EmergencyArguments::Action;
+  if (arguments.action == Action::kPause) return PauseRegion(arguments, deps);
+  return arguments.action == Action::kResume ? ResumeRegion(arguments, deps) : ConfirmLoss(arguments, deps);
+}
+
+}  // namespace rempart::cli

@@ -1,0 +1,148 @@
+#include "operator/cli/enforce/edit_preview.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "operator/cli/enforce/impact.h"
+#include "operator/cli/enforce/region_edit.h"
+#include "operator/perimeter/qualification/attestation_check.h"
+#include "operator/perimeter/qualification/mass_loss.h"
+#include "src/base/json_members.h"
+#include "src/kube/list_decoded.h"
+
+namespace rempart::cli {
+namespace {
+
+bool IsInEnforce(const api::SovereignRegion& region) {
+  return region.rules.enforcement == api::RegionRules::Enforcement::kEnforce;
+}
+
+template <class T>
+Status AppendAll(kube::Api& api, const kube::Resource& resource, Result<T> (*decode)(kube::View),
+                 std::vector<std::shared_ptr<const T>>& all) {
+  return kube::ForEachDecoded(api, resource, decode,
+                              [&](T one) { all.push_back(std::make_shared<const T>(std::move(one))); });
+}
+
+// Qualifies the nodes as the operator would after the edit, and updates `setup`.
+Status QualifyNodes(const EnforceDeps& deps, std::vector<perimeter::RegionPtr> regions, const RegionFile& edit,
+                    audit::AuditSetup& setup, Impact::Edit& found) {
+  perimeter::Evidence evidence{.now = deps.now()};
+  for (const auto& profile : edit.profiles)  // first, so that they replace the stored ones
+    evidence.profiles.push_back(std::make_shared<const api::HostingProfile>(profile));
+  std::vector<perimeter::NodePtr> nodes;
+  std::vector<api::AttestationPtr> attestations;
+  Status read = AppendAll(deps.api, api::kNodes, api::DecodeNode, nodes);
+  if (read && std::ranges::any_of(regions, [](const auto& one) { return !one->profile.empty(); }))
+    read = AppendAll(deps.api, api::kProfiles, api::DecodeHostingProfile, evidence.profiles);
+  if (read && perimeter::AnyTakesWord(regions))
+    read = AppendAll(deps.api, api::kAttestations, api::DecodeNodeAttestation, attestations);
+  if (!read) return read;
+  evidence.attestations = perimeter::Attestations(std::move(attestations), nullptr);
+  const api::HostingProfile* profile = evidence.ProfileOf(edit.region);
+  if (const auto trouble = perimeter::TroubleOf(edit.region, profile)) return Fail(Error::Invalid(trouble.message));
+
+  api::SortByAge(regions);
+  const std::string& name = edit.region.meta.key.name;
+  setup.context.rules.places = rules::RulePlacesOf(edit.region, profile);
+  setup.qualified_nodes.clear();
+  for (const perimeter::NodePtr& node : nodes) {
+    const auto claim = perimeter::Claim(*node, regions, evidence);
+    const std::string& holder = node->IsLossSuspended() ? node->lost_region_label : node->region_label;
+    if (claim && claim->meta.key.name == name) {
+      setup.qualified_nodes.push_back(node->meta.key.name);
+      if (!holder.empty() && holder != name)
+        found.lost[node->meta.key.name] = {holder, fmt::format("region {} would lose it to this region", holder)};
+    } else if (holder == name) {
+      found.lost[node->meta.key.name] = {name, perimeter::WhyNot(*node, edit.region, claim, evidence)};
+    }
+  }
+  std::ranges::sort(setup.qualified_nodes);
+  found.held = !found.lost.empty() && perimeter::IsMassLoss(edit.region, regions, nodes, evidence);
+  return {};
+}
+
+// Pods that select a region are evicted in every mode and every namespace: the key service's too.
+Status AddSelectingPods(kube::Api& api, const audit::AuditTarget& target, const Impact::Edit& edit, Impact& impact) {
+  if (edit.lost.empty()) return {};
+  const auto add = [&](kube::View object) {
+    const auto pod = api::DecodePod(object);
+    const auto lost = pod ? edit.lost.find(pod->node.get()) : edit.lost.end();
+    if (lost == edit.lost.end() || pod->ended() || pod->region != lost->second.region) return;
+    if (!IsInEnforce(*target.region) || !std::ranges::binary_search(target.namespaces.governed, pod->meta.key.ns))
+      impact.Add(api::kPods, audit::JsonOf(object), {{.rule = "RP-101"}});
+  };
+  return kube::ForEachListed(api, api::kPods, {}, add, {});
+}
+
+std::string ViolationKey(const Json& object, const rules::Violation& violation) {
+  return fmt::format("{} {} {}", TextView(ValueAt(object, {"metadata", "uid"})), violation.rule, violation.field);
+}
+
+// What is denied today must not fail the preview of every edit. Pods outside the region always count.
+Result<std::set<std::string>> CurrentViolations(const EnforceDeps& deps, const audit::Membership& membership,
+                                                const audit::AuditTarget& live) {
+  std::set<std::string> keys;
+  if (!IsInEnforce(*live.region) || live.region->pause) return keys;
+  const auto setup = audit::ReadSetup(deps.api, membership, live);
+  if (!setup) return Fail(setup.error());
+  const auto note = [&](const kube::Resource&, const Json& object, const std::vector<rules::Violation>& violations) {
+    for (const rules::Violation& one : violations)
+      if (one.rule != "RP-101") keys.insert(ViolationKey(object, one));
+  };
+  if (const auto done = audit::AuditNow(deps.api, live, *setup, audit::Coverage::kBeforeEnforce, note, deps.now());
+      !done)
+    return Fail(done.error());
+  return keys;
+}
+
+Result<CommandResult> EvaluateEdit(const EnforceArguments& arguments, const EnforceDeps& deps,
+                                   std::size_t max_entries) {
+  auto membership = audit::ReadMembership(deps.api);
+  if (!membership) return Fail(membership.error());
+  const auto live = audit::FindTarget(*membership, arguments.region);  // its spec may be invalid, and the edit the fix
+  if (!live && live.error().kind == ErrorKind::kNotFound) return Fail(live.error());
+  perimeter::RegionPtr& region =
+      *std::ranges::find(membership->regions, arguments.region, [](const auto& one) { return one->meta.key.name; });
+  const auto edit = ReadRegionEdit(*region, manifest::ReadManifestFiles(arguments.files, deps.read_stdin));
+  if (!edit) return Fail(edit.error());
+  const auto known = live ? CurrentViolations(deps, *membership, *live) : std::set<std::string>();
+  if (!known) return Fail(known.error());
+
+  Impact::Edit found{.before = live.value_or(audit::AuditTarget{.region = region})};
+  region = std::make_shared<const api::SovereignRegion>(edit->region);
+  const auto target = audit::FindTarget(*membership, arguments.region);
+  auto setup = target ? audit::ReadSetup(deps.api, *membership, *target) : Fail(target.error());
+  if (!setup) return Fail(setup.error());
+  if (const auto& images = found.before.region->rules.images)  // the stored parameters also have the old spec's digests
+    std::erase_if(setup->released,
+                  [&](const std::string& one) { return std::ranges::count(images->released, one) > 0; });
+  if (const Status done = QualifyNodes(deps, membership->regions, *edit, *setup, found); !done)
+    return Fail(done.error());
+
+  Impact impact(*target, *setup, &found);
+  const auto add = [&](const kube::Resource& resource, const Json& object, std::vector<rules::Violation> violations) {
+    std::erase_if(violations, [&](const rules::Violation& one) {
+      return !IsInEnforce(*region) || known->contains(ViolationKey(object, one));
+    });
+    impact.Add(resource, object, violations);
+  };
+  const auto summary = audit::AuditNow(deps.api, *target, *setup, audit::Coverage::kBeforeEnforce, add, deps.now());
+  if (!summary) return Fail(summary.error());
+  impact.LeaveOut(summary->left_out);
+  if (const Status done = AddSelectingPods(deps.api, *target, found, impact); !done) return Fail(done.error());
+  return CommandResult{impact.Describe(deps.page, max_entries) + "Dry run: the region is unchanged.\n", "",
+                       impact.IsEmpty() ? 0 : 1};
+}
+
+}  // namespace
+
+CommandResult PreviewEdit(const EnforceArguments& arguments, const EnforceDeps& deps, std::size_t max_entries) {
+  auto result = EvaluateEdit(arguments, deps, max_entries);
+  return result ? *std::move(result) : Unusable(result.error().message);
+}
+
+}  // namespace rempart::cli

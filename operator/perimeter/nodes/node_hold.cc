@@ -1,0 +1,61 @@
+#include "operator/perimeter/nodes/node_hold.h"
+
+#include "operator/api/node_marks.h"
+#include "operator/perimeter/nodes/node_loss.h"
+#include "operator/perimeter/qualification/lost_since.h"
+#include "operator/perimeter/qualification/mass_loss.h"
+
+namespace rempart::perimeter {
+namespace {
+
+// An autoscaler may set the region's label. Only the operator sets the copies of the topology labels.
+bool NeverQualified(const Round& round) {
+  return round.node.kept_topology_zone.empty() && !round.observed.known &&
+         !round.HasLivePodsOf(round.want.lost_region_label);
+}
+
+// Whether the loss has had no effect on the node's pods yet.
+bool IsLossPending(const Round& round, const api::SovereignRegion& region) {
+  if (round.loss || round.node.IsLossSuspended()) return true;
+  return round.node.keeps_labels && (region.on_loss == api::SovereignRegion::OnLoss::kEvict || round.InGrace());
+}
+
+// A pause also brings back a node whose pods were evicted, but not one that left the region long before it.
+bool ServesInPause(const Round& round, const api::SovereignRegion& region) {
+  if (!region.pause || !region.PausedAt(round.now())) return false;
+  if (IsLossPending(round, region)) return true;
+  const auto since = ReadableLostSince(round.want, round.now());
+  return round.claim == nullptr && since && region.pause->since < Plus(*since, kLossWindow);
+}
+
+std::string_view NextLossState(Round& round, const api::SovereignRegion& region) {
+  const std::string_view state = round.loss ? std::string_view() : round.node.loss_label;
+  if (state == api::kLossUnproven || (round.loss && NeverQualified(round))) return api::kLossUnproven;
+  if (PassesToClaimant(round, region)) return {};
+  const bool paused = ServesInPause(round, region);
+  if (state == api::kLossConfirmed) return paused ? api::kLossPaused : api::kLossConfirmed;
+  if (region.hold_below_percent > 0 && IsLossPending(round, region) && !HasMoved(round.node, region, round.evidence)) {
+    if (state == api::kLossHeld)
+      return !paused && IsLossConfirmed(round.node, region, round.now()) ? api::kLossConfirmed : api::kLossHeld;
+    round.may_hold = true;
+    if (round.observed.mass_loss) return api::kLossHeld;
+  }
+  return paused ? api::kLossPaused : std::string_view();
+}
+
+}  // namespace
+
+void SettleHold(Round& round) {
+  api::Node& want = round.want;
+  const api::SovereignRegion* region = round.Present(want.lost_region_label);
+  if (region != nullptr && round.InTrouble(*region)) return;
+  want.loss_label = region == nullptr ? std::string_view() : NextLossState(round, *region);
+  if (region == nullptr) return;
+  if (round.node.IsLossSuspended() && !round.SuspendsLoss()) want.lost_since_label = FormatLostSince(round.now());
+  if (round.SuspendsLoss() && want.kept_topology_zone.empty() && !round.node.region_label.empty()) {
+    want.kept_topology_region = want.topology_region;  // an older operator labelled it; HasMoved needs these
+    want.kept_topology_zone = want.topology_zone;
+  }
+}
+
+}  // namespace rempart::perimeter

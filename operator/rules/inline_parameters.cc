@@ -1,0 +1,76 @@
+#include "operator/rules/inline_parameters.h"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+
+namespace rempart::rules {
+namespace {
+
+// The API server refuses an expression of more than 100,000 characters (cel-go's limit); a list of ours is one of
+// several parts of one.
+constexpr std::size_t kInlined = 80'000;
+
+// The member of params.spec that the node reads as a map; "" for any other node.
+std::string_view MapOfParameters(const Node& node) {
+  if (node.op != Op::kMembers) return {};
+  const Node& field = *node.of.at(0);
+  if (field.op != Op::kField) return {};
+  const Node& spec = *field.of.at(0);
+  const bool is_spec = spec.op == Op::kField && spec.text == "spec" && spec.of.at(0)->op == Op::kVariable &&
+                       spec.of.at(0)->text == "params";
+  return is_spec ? std::string_view(field.text) : std::string_view();
+}
+
+// A rule's tree with what it looks up written into it.
+class Inliner {
+ public:
+  explicit Inliner(const Json& parameters) : parameters_(parameters) {}
+
+  NodePtr Inline(const NodePtr& node) {
+    if (node->op == Op::kVariable && node->text == "params") why_ = "it looks things up that only the cluster knows";
+    if (const std::string_view map = MapOfParameters(*node); !map.empty()) return Literal(std::string(map));
+    Node copy = *node;
+    for (NodePtr& child : copy.of) child = Inline(child);
+    return std::make_shared<const Node>(std::move(copy));
+  }
+  // Why it cannot be; "" where it can.
+  const std::string& why() const { return why_; }
+
+ private:
+  NodePtr Literal(const std::string& map) {
+    Node list{.op = Op::kLiteralTexts};
+    if (map == "nodes" && !parameters_["spec"].contains(map)) {
+      why_ = "which nodes are qualified changes as they come and go, and a static policy has no parameters";
+    } else if (const auto spec = parameters_["spec"].find(map); spec == parameters_["spec"].end()) {
+      why_ = fmt::format("it looks up {}, which a static policy has no parameters for", map);
+    } else {
+      std::size_t bytes = 0;
+      for (const auto& [key, unused] : spec->items()) {
+        bytes += key.size() + 4;
+        list.texts.push_back(key);
+      }
+      if (bytes > kInlined) {
+        why_ = fmt::format(
+            "{} entries are more than an expression of the API server may hold, and a static policy has "
+            "no parameters",
+            list.texts.size());
+      }
+    }
+    return std::make_shared<const Node>(std::move(list));
+  }
+
+  const Json& parameters_;
+  std::string why_;
+};
+
+}  // namespace
+
+Result<Bool> InlineParameters(const Bool& holds, const Json& parameters) {
+  Inliner inliner(parameters);
+  Bool inlined{{inliner.Inline(holds.node)}};
+  if (!inliner.why().empty()) return Fail(Error::Invalid(inliner.why()));
+  return inlined;
+}
+
+}  // namespace rempart::rules

@@ -1,0 +1,14 @@
+// Writes the values that a rule looks up in the PerimeterParameters into the rule. A policy without parameters works
+// right after an API server restart, and without their CRD. Pure; any thread.
+#pragma once
+
+#include "operator/rules/expr.h"
+#include "src/base/json.h"
+#include "src/base/result.h"
+
+namespace rempart::rules {
+
+// Errors: kInvalid, with the reason, if `parameters` lacks a set, or a set is too large for a CEL expression.
+Result<Bool> InlineParameters(const Bool& holds, const Json& parameters);
+
+}  // namespace rempart::rules

@@ -1,0 +1,257 @@
+"""The hold, the pause, the preview and protected deletions, as admins use them."""
+import json
+import re
+from contextlib import ExitStack
+
+import pytest
+from field_edits import with_value
+from generated_mistakes import edit_spec, edit_values, expire_attestations
+from lib.api import Object, condition, field
+from lib.chart import NAMESPACE, render
+from lib.checks import HOLDS, firing_alerts
+from lib.cluster import ClusterClient
+from lib.flux import GitFolder
+from lib.key_client import KeyServiceError
+from lib.net import http_get
+from lib.pages import code_blocks
+from lib.paths import ROOT
+from lib.supplier import custom_resource
+from lib.workloads import dry_run, pod, pod_spec
+from live_region import FRANKFURT, NODE_LABEL, PARIS, PROMISES, TENANT_PODS, ZONES, LiveRegion
+
+LOCATION = ("region", "spec", "hosting", "locations", 0)
+PAUSE = ("pause", "france", "--for", "1h", "--reason", "a test")
+FOREIGN = "abroad.example/web:1"
+
+
+def mistyped(live: LiveRegion) -> Object:
+    return with_value(live.values, (*LOCATION, "region"), "fr-pra")
+
+
+def uids(live: LiveRegion) -> set[str]:
+    return {one["metadata"]["uid"] for one in live.tenant_pods()}
+
+
+def wait_for_hold(live: LiveRegion, nodes: int = 3) -> None:
+    live.wait("the hold", lambda: field(live.region(), "status.hold.nodes") == nodes)
+
+
+def alerts(live: LiveRegion) -> set[str]:
+    metrics = http_get(live.runner.metrics_port, "/metrics")[1]
+    return firing_alerts(metrics, metrics)
+
+
+def scale_operator(live: LiveRegion, replicas: int) -> None:
+    live.api.patch("Deployment", "rempart", {"spec": {"replicas": replicas}}, NAMESPACE)
+    live.wait("the operator", lambda: len(live.runner.processes("operator")) == replicas)
+
+
+def follow(live: LiveRegion, words: str, status: int = 0) -> None:
+    """Runs the page's block that has these words. Each line that it shows as output must be printed, apart from times and counts."""
+    def normal(text: str) -> str:
+        return re.sub(r"\d+", "0", " ".join(text.split()))
+
+    (block,) = (one.splitlines() for one in code_blocks("emergency.md", "console") if words in one)
+    commands = "\n".join(line[2:] for line in block if line.startswith("$ "))
+    output = live.cluster.run("bash", "-ec", commands, cwd=live.folder, status=status).output
+    for line in block:
+        assert line.startswith("$ ") or normal(line.rstrip("…")) in normal(output), output
+
+
+def assert_placement_is_enforced(live: LiveRegion) -> None:
+    assert live.try_pod(nodeName=FRANKFURT).denied("RP-101")
+    binding = {"metadata": {"name": "any"}, "target": {"name": FRANKFURT}}
+    assert live.api.send("POST", live.api.path("Pod", "any/binding", "acme"), binding, dryRun="All").denied("RP-102")
+    forged = {"metadata": {"labels": {f"{NODE_LABEL}lost-region": "france"}}}
+    assert live.api.send("PATCH", live.api.path("Node", FRANKFURT), forged, dryRun="All").denied("RP-201")
+
+
+def test_page_leads_through_a_typo(live: LiveRegion, cleanup: ExitStack) -> None:
+    values, before = live.folder / "rempart-values.yaml", uids(live)
+    (live.folder / "charts").symlink_to(ROOT / "charts")
+    values.write_text(json.dumps(mistyped(live)))
+    follow(live, "--dry-run -f", status=1)
+    edit_values(mistyped(live), live, cleanup)
+    wait_for_hold(live)
+    follow(live, "rempart status", status=1)
+    assert alerts(live) & {"RempartLossHeld", "RempartNoQualifiedNodes", "RempartPodsOutside"} == {"RempartLossHeld"}
+    live.wait("the denial of new pods", lambda: live.try_pod(nodeName=PARIS[0]).denied("RP-101"))
+    with pytest.raises(KeyServiceError, match="not in the region"):
+        live.decrypts()
+
+    cleanup.callback(live.cluster.rempart, "resume", "france")
+    follow(live, "rempart pause")
+    live.wait("keys and new pods", lambda: live.decrypts() and live.try_pod(nodeName=PARIS[0]).ok)
+    assert_placement_is_enforced(live)
+    address = ("--address", f"https://127.0.0.1:{live.runner.keys_port}", "--ca-file", live.folder / "ca.crt")
+    assert "AllowedByPause" in live.cluster.rempart("key", "uses", "payments", "-n", "acme", *address).stdout
+    assert "The region is paused until" in live.cluster.rempart("report", "--html", "-").stdout
+    live.wait("the alert", lambda: "RempartRegionPaused" in alerts(live))
+
+    values.write_text(json.dumps(live.values))
+    follow(live, "helm upgrade")
+    live.wait("the repair", lambda: condition(live.region(), "Ready")["status"] == "True")
+    assert "PAUSED" in live.cluster.rempart("status", status=1).stdout
+    assert not [name for name, check in live.checks().items() if name in PROMISES and check["result"] == HOLDS]
+    follow(live, "$ kubectl rempart resume")
+    live.wait_until_green()
+    assert uids(live) == before
+
+
+def test_hold_survives_a_restart_and_ends_when_confirmed(live: LiveRegion, cleanup: ExitStack) -> None:
+    before = uids(live)
+    expire_attestations(live, cleanup)
+    live.wait("the hold", lambda: field(live.region(), "status.hold.nodes", 0) >= 2)  # the first may expire a grace period earlier
+    live.attest()
+    live.wait_until_green()
+    assert uids(live) & before
+    before = uids(live)
+    edit_spec("SovereignRegion", "france", live.region()["spec"] | {"country": "FI"}, live, cleanup)
+    wait_for_hold(live)
+    scale_operator(live, 0)
+    scale_operator(live, 1)
+    live.cluster.rempart("confirm-loss", "france", status=1)
+    live.settle()
+    assert uids(live) == before
+    follow(live, "--yes")
+    live.wait("the evictions", lambda: not live.tenant_pods())
+
+
+def test_nodes_that_are_attested_abroad_are_not_held(live: LiveRegion, cleanup: ExitStack) -> None:
+    cleanup.callback(live.attest)
+    live.attest(nodes=tuple(PARIS[1:]), country="DE")
+    live.wait("the pods to move", lambda: [one["spec"]["nodeName"] for one in live.tenant_pods()] == PARIS[:1] * TENANT_PODS)
+
+
+def test_pause_needs_neither_the_operator_nor_the_parameters(live: LiveRegion, cleanup: ExitStack) -> None:
+    cleanup.callback(live.install)  # faster than waiting for every client to reconnect
+    scale_operator(live, 0)
+    live.cluster.rempart(*PAUSE)
+    unhardened = pod("try", {"containers": [{"name": "app", "image": FOREIGN}]})
+    live.wait("a warning", lambda: (answer := dry_run(live.api, unhardened, "acme")).ok and "RP-301" in str(answer.warnings))
+    assert live.try_pod(hostPID=True).denied("PodSecurity")
+    assert_placement_is_enforced(live)
+    live.cluster.rempart("resume", "france")
+    live.wait("a denial", lambda: live.try_pod(FOREIGN).denied("RP-301") and dry_run(live.api, unhardened, "acme").denied("PodSecurity"))
+
+    live.api.delete("CustomResourceDefinition", "perimeterparameters.rempart.dev")
+    live.api.wait_for_deletion("CustomResourceDefinition", "perimeterparameters.rempart.dev")
+    live.cluster.restart_api_server()
+    live.wait("the region to fail closed", lambda: live.try_pod().denied("paramKind"))
+    live.assert_platform_is_admitted()
+    live.cluster.rempart(*PAUSE)
+    live.wait("an admission", lambda: live.try_pod().ok)
+    assert_placement_is_enforced(live)
+
+
+def editor_of_regions(live: LiveRegion, cleanup: ExitStack, group: str) -> ClusterClient:
+    cleanup.callback(live.cluster.kubectl, "delete", "clusterrole,clusterrolebinding", group)
+    live.cluster.kubectl("create", "clusterrole", group, "--verb=get,patch", "--resource=sovereignregions.rempart.dev")
+    live.cluster.kubectl("create", "clusterrolebinding", group, f"--clusterrole={group}", f"--group={group}")
+    user = live.cluster.login("someone", group)
+    live.wait("the permission", lambda: user.api.get("SovereignRegion", "france"))
+    return user
+
+
+def test_only_admins_pause_and_the_pause_ends_by_itself(live: LiveRegion, cleanup: ExitStack) -> None:
+    admin, other = editor_of_regions(live, cleanup, "admins"), editor_of_regions(live, cleanup, "others")
+    assert "RP-702" in other.rempart(*PAUSE, status=2).stderr
+    admin.rempart(*PAUSE)
+    live.wait("a warning", lambda: live.try_pod(FOREIGN).ok)
+    assert "RP-702" in other.rempart("resume", "france", status=2).stderr
+    admin.rempart("pause", "france", "--for", "4s", "--reason", "nearly done")
+    live.wait_until_green()
+    live.wait("the events", lambda: {"Paused", "PauseEnding", "PauseEnded"} <= {one["reason"] for one in live.api.items("Event", "default")})
+
+
+def test_flux_does_not_undo_a_pause(live: LiveRegion, cleanup: ExitStack) -> None:
+    git, spec = GitFolder(live.cluster), {"country": "IT", "hosting": {"locations": [{"region": "it", "zones": ["it-1"], "country": "IT"}]}}
+    cleanup.callback(live.cluster.kubectl, "delete", "sovereignregion", "italy", "--ignore-not-found")
+    git.commit(custom_resource("SovereignRegion", "italy", spec))
+    git.sync()
+    live.cluster.rempart("pause", "italy", *PAUSE[2:])
+    git.commit(custom_resource("SovereignRegion", "italy", spec | {"language": "fr"}))
+    git.sync()
+    assert field(synced := live.api.get("SovereignRegion", "italy"), "spec.pause.reason") == "a test" and synced["spec"]["language"] == "fr"
+
+
+def test_release_waits_for_the_end_of_a_pause(live: LiveRegion, cleanup: ExitStack) -> None:
+    cleanup.callback(live.cluster.rempart, "resume", "france")
+    live.cluster.rempart(*PAUSE)
+    before = uids(live)
+    live.supplier.ship("1.1.0")
+    live.api.wait_for_condition("Release", "web-1.1.0", "Approved")
+    live.supplier.wait_for_state("1.1.0", "Paused")
+    live.settle()
+    assert uids(live) == before
+    live.cluster.rempart("resume", "france")
+    live.supplier.wait_for_state("1.1.0", "RolledOut")
+
+
+def test_preview_reads_values_manifests_and_profiles(live: LiveRegion) -> None:
+    def preview(*documents: Object, status: int = 1) -> str:
+        text = "\n---\n".join(map(json.dumps, documents))
+        return " ".join(live.cluster.rempart("enforce", "france", "--dry-run", "-f", "-", stdin=text, status=status).output.split())
+
+    def edited(*path: str | int, to: object) -> Object:
+        return with_value(live.values, ("region", "spec", *path), to)
+
+    generation = live.region()["metadata"]["generation"]
+    assert "Nothing would be denied or evicted" in preview(live.values, status=0)
+    assert "StatefulSet rempart-system/rempart-keys" in preview(*render(values=mistyped(live)))
+    one_zone = preview(edited(*LOCATION[2:], "zones", to=ZONES[:2]))
+    assert f"{PARIS[2]}:" in one_zone and f"{PARIS[0]}:" not in one_zone and "held" not in one_zone
+    assert "RP-303" in preview(edited("images", "released", to=[]))
+    assert "would leave the region: acme" in preview(edited("exemptNamespaces", to=["acme"]))
+    assert "may block traffic" in preview(edited("network", "egress", to=[]))
+    assert "did you mean images" in preview(edited("imges", to={}), status=2)
+    assert "would be held" in preview(with_value(live.api.get("HostingProfile", "own"), ("spec", "expires"), "2020-01-01T00:00:00Z"))
+    assert live.region()["metadata"]["generation"] == generation
+
+
+def test_uninstall_and_a_deleted_namespace_lose_no_key(live: LiveRegion) -> None:
+    manifest = live.cluster.helm("get", "manifest", "rempart", "-n", NAMESPACE).stdout
+    live.cluster.helm("uninstall", "rempart", "-n", NAMESPACE)
+    live.cluster.kubectl("delete", "-f", "-", "--ignore-not-found", "--wait=false", stdin=manifest, status=1)
+    live.wait("the programs to stop", lambda: not live.runner.containers)
+    follow(live, "delete namespace", status=1)
+    live.helm(live.values)
+    live.wait_until_green()
+    live.assert_unharmed()
+
+
+@pytest.mark.parametrize("propagation", ["Foreground", "Background", "Orphan"])
+def test_deleted_region_enforces_until_its_last_pod_is_gone(live: LiveRegion, propagation: str) -> None:
+    api, name = live.api, propagation.lower()
+
+    def objects() -> set[str]:
+        kinds = ("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "PerimeterParameters", "NetworkPolicy")
+        return {one["metadata"]["uid"] for kind in kinds for one in api.items(kind, labelSelector=f"rempart.dev/region={name}")
+                if "keydeletions" not in one["metadata"]["name"]}
+
+    api.create_namespace(name, {"rempart.dev/region": name})
+    api.create(pod("older", pod_spec(schedulerName="none")), name)  # it has no node selector, so no cache has it
+    api.create(custom_resource("SovereignRegion", name, {"country": "IT", "enforcement": "Enforce", "network": {"egress": []},
+                                                         "hosting": {"locations": [{"region": "it", "zones": ["it-1"], "country": "IT"}]}}))
+    api.wait_for_condition("SovereignRegion", name, "SelfTested")
+    before = objects()
+    api.delete("SovereignRegion", name, propagationPolicy=propagation)
+    api.wait_for_field("SovereignRegion", name, "metadata.finalizers", ["rempart.dev/in-use"])  # the garbage collector is done
+    api.wait_for_condition("SovereignRegion", name, "Stalled", reason="InUse")
+    assert objects() == before
+    api.delete("Pod", "older", name)
+    api.wait_for_deletion("SovereignRegion", name)
+    assert not objects()
+    live.cluster.kubectl("delete", "validatingadmissionpolicybindings,validatingadmissionpolicies", "-l", f"rempart.dev/region={name}")
+    api.delete("Namespace", name)
+
+
+def test_page_brings_back_a_terminating_region(live: LiveRegion) -> None:
+    before, old = uids(live), live.region()["metadata"]["uid"]
+    live.api.patch("SovereignRegion", "france", {"metadata": {"annotations": {"rempart.dev/allow-deletion": "true"}}})
+    live.api.delete("SovereignRegion", "france")
+    scale_operator(live, 0)  # the runner stops a program only during a wait
+    follow(live, "finalizers")
+    scale_operator(live, 1)
+    live.wait_until_green()
+    assert uids(live) == before and live.region()["metadata"]["uid"] != old

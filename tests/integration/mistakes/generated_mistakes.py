@@ -85,7 +85,7 @@ def objects_of_programs(live: LiveRegion) -> Objects:
 
     def is_ours(one: Object) -> bool:
         managers = {entry["manager"] for entry in one["metadata"].get("managedFields", []) if {"f:spec", "f:data"} & entry["fieldsV1"].keys()}
-        return managers == {"rempart"} and one["kind"] != "NodeAttestation" or (
+        return managers == {"rempart"} and one["kind"] not in ("NodeAttestation", "ReleaseApproval") or (  # people sign these
             one["kind"] == "PersistentVolumeClaim" and one["metadata"]["namespace"] == NAMESPACE)
 
     return [one for one in found if is_ours(one)]

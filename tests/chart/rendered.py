@@ -259,7 +259,8 @@ def pods_prefer_the_region_unless_their_nodes_are_chosen(chart: Path) -> None:
         names = {name for (_, name), one in objects.items() if "rempart.dev/prefer-region" in one["metadata"].get("labels", {})}
         for name in ("rempart", "rempart-receiver", "rempart-evaluator"):
             pod = str(pod_of(objects, "Deployment", name))
-            assert ("rempart.dev/outside" in pod) == ("lost-region" in pod) == (name in names), name
+            assert ("lost-region" in pod) == (name in names), name
+            assert ("rempart.dev/outside" in pod) == (name in names or name == "rempart"), name
         return names
 
     pool = {"nodeSelector": {"pool": "system"}}

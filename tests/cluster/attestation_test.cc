@@ -157,6 +157,11 @@ TEST_F(AttestationTest, ItsEndIsTheEndOfTheNodesPlace) {
   EXPECT_TRUE(AwaitNodeLabel(NodeName("a"), kLabel, "", 60s));
   EXPECT_TRUE(AwaitOutside("a", "AttestationExpired"));
   EXPECT_TRUE(AwaitValid(NodeName("a"), "False", "Expired"));
+  // It was the region's only node, so the loss is held until it is confirmed, here as in Git.
+  const Json held = AwaitRegion("LossHeld", "True", "LossHeld");
+  ASSERT_TRUE(held.is_object());
+  const Json on_loss = {{"confirmedUntil", held.at("status").at("hold").at("lastLoss")}};
+  ASSERT_TRUE(cluster().MergePatch(api::kRegions, {"", region_}, {{"spec", {{"hosting", {{"onLoss", on_loss}}}}}}));
   EXPECT_TRUE(cluster().AwaitList(api::kPods, ns_, "rempart.dev/workload=web", [&](const std::vector<Json>& pods) {
     return std::ranges::none_of(pods, [&](const Json& p) { return p["spec"].value("nodeName", "") == NodeName("a"); });
   })) << "its pod is evicted";

@@ -7,12 +7,13 @@ from contextlib import ExitStack
 from functools import partial
 
 from field_edits import FieldEdits
+from live_region import LiveRegion
+
 from lib.api import Object, Objects, Response, condition, field, load
 from lib.chart import NAMESPACE
 from lib.net import free_port
 from lib.paths import CHART, CRDS
 from lib.process import run
-from live_region import LiveRegion
 
 # Makes the mistake, and pushes how to undo it.
 Mistake = Callable[[LiveRegion, ExitStack], None]
@@ -173,5 +174,6 @@ def generate(live: LiveRegion) -> dict[str, Mistake]:
             mistakes[f"delete {kind}/{name} {propagation}"] = partial(delete, kind, name, namespace, propagation, one in installed)
     programs = sorted({one.component for one in live.runner.containers.values()})
     return mistakes | {f"restart {one}": partial(restart, [one], False) for one in programs} | {
-        "restart the API server": partial(restart, [], True), "restart everything": partial(restart, programs, True), "replace all nodes": replace_nodes,
-        "expire attestations": expire_attestations, "expire a pause": expire_pause, "expire the TLS certificate": expire_certificate}
+        "restart the API server": partial(restart, [], True), "restart everything": partial(restart, programs, True),
+        "replace all nodes": replace_nodes, "expire attestations": expire_attestations,
+        "expire a pause": expire_pause, "expire the TLS certificate": expire_certificate}

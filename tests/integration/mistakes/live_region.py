@@ -8,6 +8,8 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any
 
+from pod_runner import DRIVER, PodRunner, volume_spec
+
 from lib.api import ApiError, Object, Objects, Response, condition, field, load
 from lib.chart import NAMESPACE
 from lib.checks import HOLDS, NOT_CONFIGURED
@@ -20,7 +22,6 @@ from lib.supplier import Supplier, custom_resource, follower, public_key
 from lib.tenant_keys import create_key
 from lib.wait import TIMEOUT, wait_until
 from lib.workloads import dry_run, pod, pod_spec, workload
-from pod_runner import DRIVER, PodRunner, volume_spec
 
 ZONES = ["fr-par-1", "fr-par-2", "fr-par-3"]
 PARIS, FRANKFURT = [f"{zone}-a" for zone in ZONES], "de-fra-1-a"
@@ -76,7 +77,8 @@ class LiveRegion:
                 "storage": {"classes": ["block"]}, "network": {"egress": [{"cidr": "10.0.0.0/8"}]}, "keys": {"externalStores": "Deny"},
                 "access": {"admins": ["group:admins"], "nodeIdentity": ["group:system:masters"]}}
         airlock = self.supplier.airlock([{"name": "all", "namespaceSelector": {}, "soak": "0s"}])
-        return {"image": {"registry": "registry.example.org", "tag": "test"}, "replicas": 1, "nodeSelector": {"topology.kubernetes.io/region": "fr-par"},
+        return {"image": {"registry": "registry.example.org", "tag": "test"}, "replicas": 1,
+                "nodeSelector": {"topology.kubernetes.io/region": "fr-par"},
                 "keys": {"enabled": True, "region": "france", "storage": {"className": "block"}}, "airlock": {"enabled": True},
                 "region": {"name": "france", "spec": spec}, "airlocks": [{"name": "vendor", "spec": airlock["spec"]}]}
 
@@ -118,7 +120,8 @@ class LiveRegion:
         return wait_until(what, synced, timeout, retry=NOT_YET)
 
     def tenant_pods(self, **query: object) -> Objects:
-        return [one for one in self.api.items("Pod", "acme", fieldSelector="status.phase=Running", **query) if "deletionTimestamp" not in one["metadata"]]
+        running = self.api.items("Pod", "acme", fieldSelector="status.phase=Running", **query)
+        return [one for one in running if "deletionTimestamp" not in one["metadata"]]
 
     def try_pod(self, image: str = "", **spec: object) -> Response:
         return dry_run(self.api, pod("try", pod_spec(image or self.image, **spec)), "acme")
@@ -157,7 +160,8 @@ class LiveRegion:
             labels = [one["metadata"]["labels"] for one in self.api.items("Node", labelSelector=f"{NODE_LABEL}lost-region,{NODE_LABEL}region")]
             return time.monotonic() > give_up or (
                 field(region, "status.observedGeneration") == region["metadata"]["generation"] and field(region, "status.checks.time") >= heartbeat
-                and condition(region, "Reconciling")["status"] == "False" and all(one.get(f"{NODE_LABEL}loss") in ("held", "paused") for one in labels))
+                and condition(region, "Reconciling")["status"] == "False"
+                and all(one.get(f"{NODE_LABEL}loss") in ("held", "paused") for one in labels))
 
         self.wait("the mistake to take effect", settled)
         self.wait("the end of deletions", lambda: not self.api.items("Namespace", fieldSelector="status.phase=Terminating"))

@@ -124,4 +124,5 @@ class PodRunner:
 def volume_spec(storage_class: str) -> Object:
     in_paris = {"key": "topology.kubernetes.io/region", "operator": "In", "values": ["fr-par"]}
     return {"storageClassName": storage_class, "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"},
-            "csi": {"driver": DRIVER, "volumeHandle": "disk"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [in_paris]}]}}}
+            "csi": {"driver": DRIVER, "volumeHandle": "disk"},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [in_paris]}]}}}

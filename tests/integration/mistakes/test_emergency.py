@@ -6,6 +6,8 @@ from contextlib import ExitStack
 import pytest
 from field_edits import with_value
 from generated_mistakes import edit_spec, edit_values, expire_attestations
+from live_region import FRANKFURT, NODE_LABEL, PARIS, PROMISES, TENANT_PODS, ZONES, LiveRegion
+
 from lib.api import Object, condition, field
 from lib.chart import NAMESPACE, render
 from lib.checks import HOLDS, firing_alerts
@@ -17,7 +19,6 @@ from lib.pages import code_blocks
 from lib.paths import ROOT
 from lib.supplier import custom_resource
 from lib.workloads import dry_run, pod, pod_spec
-from live_region import FRANKFURT, NODE_LABEL, PARIS, PROMISES, TENANT_PODS, ZONES, LiveRegion
 
 LOCATION = ("region", "spec", "hosting", "locations", 0)
 PAUSE = ("pause", "france", "--for", "1h", "--reason", "a test")

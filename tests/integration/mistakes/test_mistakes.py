@@ -8,13 +8,13 @@ from contextlib import ExitStack, suppress
 
 import pytest
 from generated_mistakes import MEANS_HARM, Mistake, RefusedError, generate
+from live_region import NOT_YET, LiveRegion
+
 from lib.chart import NAMESPACE
 from lib.paths import log_dir
 from lib.wait import TIMEOUT
-from live_region import NOT_YET, LiveRegion
 
 SELECTION = os.environ.get("MISTAKES", "")
-SAMPLE_SECONDS = 150
 
 
 def make(live: LiveRegion, mistakes: list[Mistake], timeout: float = TIMEOUT) -> str:
@@ -42,7 +42,7 @@ def select(names: list[str]) -> list[list[str]]:
     rng = random.Random(int(os.environ.get("TEST_SEED") or 1))
     groups = [[name for name in names if name.startswith(word)] for word in sorted({name.split()[0] for name in names})]
     if not SELECTION:
-        return [case for _ in range(50) for case in (*([name] for name in rng.sample(names, 8)), draw_pair(groups, rng))]
+        return [case for _ in range(3) for case in (*([name] for name in rng.sample(names, 8)), draw_pair(groups, rng))]
     if SELECTION.startswith("pairs="):
         return [draw_pair(groups, rng) for _ in range(int(SELECTION.removeprefix("pairs=")))]
     if " + " in SELECTION:
@@ -55,13 +55,10 @@ def test_generated_mistakes_do_no_harm(live: LiveRegion) -> None:
     assert all(any(re.search(pattern, name) for name in mistakes) for pattern in MEANS_HARM), "MEANS_HARM has an unused entry"
     part, parts = map(int, os.environ.get("MISTAKES_PART", "1/1").split("/"))
     cases = select(sorted(name for name in mistakes if not any(re.search(pattern, name) for pattern in MEANS_HARM)))[part - 1::parts]
-    begun = time.monotonic()
     with (log_dir() / f"mistakes-{part}.txt").open("w", buffering=1) as log:
         print(f"{len(mistakes)} mistakes are generated, and {len(cases)} cases selected", file=log)
         for case in cases:
             started, why = time.monotonic(), ""
-            if not SELECTION and counts["survived"] and started - begun > SAMPLE_SECONDS:
-                break
             try:
                 result = make(live, [mistakes[name] for name in case])
             except NOT_YET as error:

@@ -975,6 +975,15 @@ spec:
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           type: string
+                        otherKeyUIDs:
+                          description: 'With FormerKey, namespace and name: further keys of that name. They decrypt and verify what they wrote, and are destroyed together with the key.'
+                          items:
+                            maxLength: 128
+                            minLength: 1
+                            type: string
+                          maxItems: 32
+                          type: array
+                          x-kubernetes-list-type: set
                         use:
                           description: FormerKey reuses the newest key of that name, so existing data stays readable. NewKey creates a key that cannot decrypt that data.
                           enum:

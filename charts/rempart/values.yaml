@@ -83,6 +83,10 @@ keys:
     # A Secret whose key "pin" has the token's PIN. Default for SoftHSM: generated once. Required with a vendor's module,
     # and where helm cannot read the cluster, as with Argo CD and `helm template`.
     pinSecretName: ""
+    # Secrets with earlier PINs of SoftHSM: to change its PIN, and to open earlier tokens and backups (docs/key-stores.md).
+    formerPinSecretNames: []
+    # Earlier HSMs, which still serve their keys: [{module: /opt/hsm/libold.so, token: rempart, pinSecretName: old-pin}]
+    former: []
     # Raise it to have a PIN that the HSM refused tried once more.
     pinRetry: 0
     # The most PKCS#11 sessions that each replica opens, at least 2. 0: as the token allows, up to 33.

@@ -933,6 +933,14 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 128
+                        otherKeyUIDs:
+                          description: >-
+                            With FormerKey, namespace and name: further keys of that name. They decrypt and verify what they wrote,
+                            and are destroyed together with the key.
+                          type: array
+                          maxItems: 32
+                          x-kubernetes-list-type: set
+                          items: {type: string, minLength: 1, maxLength: 128}
                   quotas:
                     description: >-
                       How much of the HSM a namespace may take. At a quota it gets no new key. Its existing keys still work, and

@@ -32,20 +32,33 @@ std::vector<std::string> RestoredKeys(const Context& in) {
 }  // namespace
 
 Verdict LocalKeys(const Context& in) {
-  std::vector<std::string> missing;
+  std::vector<std::string> missing, stopped, waiting;
   std::size_t active = 0;
   for (const KeyFacts* key : in.region.Own(in.facts.keys)) {
     if (key->missing) missing.push_back(key->ns + "/" + key->name);
     if (key->state == "Active") ++active;
+    // A tenant can make a new TenantKey wait, by recreating it. That must not turn the region red.
+    if (key->state == "Waiting" || key->reason == "AlgorithmDiffers")
+      (key->has_served ? stopped : waiting).push_back(key->ns + "/" + key->name);
   }
   if (!missing.empty())
     return Verdict::Violated(in.Say("Keys are missing from the HSM: {}. Restore a backup.",
                                     "Des clés manquent dans le HSM : {}. Restaurez une sauvegarde.",
                                     Examples(missing)));
+  if (!stopped.empty())
+    return Verdict::Violated(in.Say("Keys that have served are unusable: {}. See their Ready condition.",
+                                    "Des clés qui ont servi sont inutilisables : {}. Voir leur condition Ready.",
+                                    Examples(stopped)));
+  for (const KeyFacts& key : in.facts.keys)
+    if (key.reason == "NoRegion" && key.has_served) waiting.push_back(key.ns + "/" + key.name);
+  const std::string unusable =
+      waiting.empty() ? ""
+                      : in.Say(" Unusable until an admin acts: {}.",
+                               " Inutilisables sans l'action d'un administrateur : {}.", Examples(waiting));
   if (const Required listed = in.RequireLists({api::kTenantKeys}); !listed) return listed.error();
   if (active == 0)
-    return in.NotConfigured(kKeyClause,
-                            in.Say("The region has no active TenantKey.", "La région n'a aucune TenantKey active."));
+    return in.NotConfigured(
+        kKeyClause, in.Say("The region has no active TenantKey.", "La région n'a aucune TenantKey active.") + unusable);
   const Required evidence = in.RequireRules(kKeyClause);
   if (!evidence) return evidence.error();
   if (auto stale = WhyKeysAreStale(in)) return *std::move(stale);
@@ -53,7 +66,8 @@ Verdict LocalKeys(const Context& in) {
       *evidence, in.Say("Keys are used inside the region's HSM, and only by pods on its nodes. Active keys: {}.",
                         "Les clés sont utilisées dans le HSM de la région, et seulement par les pods de ses nœuds. "
                         "Clés actives : {}.",
-                        active));
+                        active) +
+                     unusable);
   verdict.LeaveOut(
       in.Say("The HSM itself was not inspected. With SoftHSM, whoever has a backup and the PIN has the keys.",
              "Le HSM lui-même n'a pas été inspecté. Avec SoftHSM, une sauvegarde et le PIN donnent les clés."));

@@ -81,8 +81,9 @@ Status KeyService::ChooseKey(RequestContext& context, std::int64_t version) {
   const auto has_version = [version](const KeyVersionsPtr& stored_key) {
     return stored_key && stored_key->Find(version) != nullptr;
   };
-  const bool may_lag = choice && (choice->versions ? !has_version(choice->versions) && !has_version(choice->replaced)
-                                                   : choice->answer == Answer::kCreates);
+  const bool may_lag =
+      choice && (choice->versions ? !has_version(choice->versions) && std::ranges::none_of(choice->others, has_version)
+                                  : choice->answer == Answer::kCreates);
   if (may_lag && options_.may_have_replicas) {
     const auto turn = AwaitTurn(context, lookups_);
     if (!turn) return Fail(turn.error());
@@ -116,6 +117,10 @@ Status KeyService::ChooseKey(RequestContext& context, std::int64_t version) {
   // Not a 400: clients take that for a bad ciphertext, and may discard it.
   if (choice->behind && choice->versions->latest().version < version)
     return refuse(Reason::kKeyMissing, Error::Transient, "has a version that the HSM does not have: see its status");
+  if (!has_version(choice->versions) && version < choice->versions->latest().version) {
+    if (Status complete = options_.has_all_stores(); !complete)
+      return Fail(Refuse(context, {Reason::kKeyMissing, complete.error()}));
+  }
   if (choice->versions->algorithm != key.algorithm)
     return refuse(Reason::kKeyInvalid, Error::Denied,
                   fmt::format("specifies {}, but its former key is {}: create it again with that algorithm",

@@ -44,8 +44,9 @@ Result<std::vector<const StoredVersion*>> KeysOfVersion(const api::TenantKey& ke
                                                         std::int64_t version) {
   if (version == 0) version = choice.versions->latest().version;
   std::vector<const StoredVersion*> keys;
-  for (const KeyVersionsPtr& stored_key : {choice.versions, choice.replaced})
-    if (const StoredVersion* stored = stored_key ? stored_key->Find(version) : nullptr) keys.push_back(stored);
+  for (const KeyVersionsPtr& stored_key : choice.All())
+    if (stored_key->algorithm == key.algorithm)
+      std::ranges::copy(stored_key->FindAll(version), std::back_inserter(keys));
   if (keys.empty()) return Fail(NoVersion(*choice.versions, version));
   if (Status active = CheckVersionActive(key, version); !active) return Fail(std::move(active).error());
   return keys;

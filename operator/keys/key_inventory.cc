@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/keys/destruction/destruction_files.h"
+#include "operator/keys/model/key_choice.h"
 #include "operator/keys/model/key_label.h"
 #include "operator/keys/model/label_file.h"
 
@@ -28,6 +29,20 @@ ExpectedKeys KeyInventoryReader::Expected() const {
   expected.destroyed = DestructionFiles(state_dir).DestroyedLabels();
   if (!facts.keys.synced() || !facts.namespaces.synced()) expected.problem = "the TenantKeys are not listed yet";
   if (!ring.loaded()) expected.problem = "the HSM is unavailable";
+  expected.unused = expected.labels;
+  const RegionPtr own = facts.OwnRegion();
+  for (const api::TenantKeyPtr& key : facts.keys.List()) {
+    if (RegionOf(*key, facts.NamespaceRegion(key->meta.key.ns)) != region) continue;
+    const KeyChoice choice =
+        ChooseKeyVersions(*key, ring.KeysNamed(key->meta.key), own.get(), ReadKeyStatus(*key, region));
+    for (const KeyVersionsPtr& stored_key : choice.All()) {
+      expected.has_grants = expected.has_grants || !stored_key->granted_to.empty();
+      for (const std::string& text : stored_key->Labels()) {
+        expected.unused.erase(text);
+        if (ReadKeyLabel(text).value_or(KeyLabel()).version < key->min_version) expected.retired.insert(text);
+      }
+    }
+  }
   return expected;
 }
 

@@ -26,8 +26,6 @@ struct KeyInventoryReader {
   // Calls neither the HSM nor the API server.
   ExpectedKeys Expected() const;
   void Export(Metrics& metrics) const;
-
- private:
   std::vector<NeededVersions> Needed() const;
 };
 

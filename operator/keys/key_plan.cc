@@ -93,7 +93,7 @@ Verdict Active(const KeyObservation& observed, const KeyChoice& choice, Language
   if (const std::int64_t lost = stored_key->latest().version - std::ssize(stored_key->versions); lost > 0)
     message += Say(language, "; the HSM no longer has {} of the older versions",
                    " ; le HSM n'a plus {} des versions antérieures", lost);
-  if (choice.replaced)
+  if (!choice.others.empty())
     message +=
         Say(language, "; an admin restored a former key, and the key that it replaced only decrypts and verifies",
             " ; un administrateur lui a rendu une ancienne clé, et la précédente ne fait que déchiffrer et vérifier");
@@ -111,6 +111,7 @@ Verdict Active(const KeyObservation& observed, const KeyChoice& choice, Language
 
 // The HSM lacks the latest versions. The others stay usable, and no new version takes a missing one's place.
 Verdict Behind(const KeyVersions& stored_key, std::int64_t latest_in_status, Language language) {
+  const std::int64_t last_good = std::min(stored_key.latest().version, latest_in_status - 1);
   return {
       Verdict::Kind::kStalled, "Invalid", "KeyMissing",
       Say(language,
@@ -122,7 +123,7 @@ Verdict Behind(const KeyVersions& stored_key, std::int64_t latest_in_status, Lan
           "c'est un autre HSM, ou une ancienne copie du jeton. Donnez au service de clés le HSM qui les a toutes ; "
           "aucune version n'est faite entre-temps. Si elles sont perdues pour de bon, refaites la TenantKey, et que "
           "les administrateurs de la région disent use: FormerKey",
-          stored_key.latest().version, latest_in_status),
+          last_good, latest_in_status),
       nullptr};
 }
 

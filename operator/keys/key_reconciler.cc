@@ -92,6 +92,10 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
     outcome = kube::Outcome::Requeue(std::min<Duration>(*plan.next_rotation - now, kMaxRotationWait));
   }
   if (plan.versions && !plan.versions->destroyed && !key->meta.deleting) {
+    const KeyChoice choice =
+        ChooseKeyVersions(*key, observed->stored_keys, observed->region.get(), ReadKeyStatus(*key, deps_.rules.region));
+    if (Status kept = deps_.ring.Grant(context.key(), key->meta.uid, choice.All()); !kept && outcome)
+      outcome = Fail(std::move(kept).error().While("store the admin's decision in the HSM"));
     for (const LedgerEntry& entry : deps_.journal.NoteKey(*key, plan.versions->id, observed->stored_keys.size() > 1))
       deps_.record(entry);
   }

@@ -34,7 +34,7 @@ Status KeyResolver::FindNewVersions(const api::TenantKey& key, const KeyStatus& 
   }
   const auto known = std::ranges::find(stored_keys, label.key_uid, &KeyVersions::id);
   for (const KeyStatus::Version& one : status.versions) {
-    if (known != stored_keys.end() && (*known)->Find(one.version) != nullptr) continue;
+    if (known != stored_keys.end() && (*known)->Has(one.version, one.created)) continue;
     label.version = one.version;
     label.created = one.created;
     {

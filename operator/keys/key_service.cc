@@ -75,6 +75,7 @@ KeyService::RequestContext::~RequestContext() {
 }
 
 Status KeyService::CheckReady() const {
+  if (Status right = options_.may_serve(); !right) return right;
   if (ledger_ == nullptr || !parts_.ring.loaded())
     return Fail(Error::Transient("the key service is not ready: its HSM or its ledger is not open yet"));
   if (Status logins = parts_.sessions.CheckReady(); !logins) return logins;

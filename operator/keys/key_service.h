@@ -57,6 +57,8 @@ struct KeyServiceOptions {
   bool may_have_replicas = false;
   std::function<bool()> low_on_space = [] { return false; };             // the ledger's volume
   std::function<Status()> knows_destructions = [] { return Status(); };  // see DestructionController::CheckSynced
+  std::function<Status()> has_all_stores = [] { return Status(); };      // see KeyStores::CheckComplete
+  std::function<Status()> may_serve = [] { return Status(); };           // see CheckReplicaToken
 };
 
 // Metrics: rempart_keys_uses_total{operation}, rempart_keys_refusals_total{reason}, rempart_keys_failures_total,

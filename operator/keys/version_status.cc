@@ -38,6 +38,11 @@ Json VersionsStatus(const api::TenantKey& key, const KeyVersions& stored_key,
     Json& entry = versions.emplace_back(Json::object());
     entry["version"] = version.version;
     entry["created"] = FormatTime(version.created);
+    for (const StoredVersion* one : stored_key.FindAll(version.version)) {
+      const auto& [former_store, protection] = one->place;
+      if (!former_store.empty()) entry["formerStore"] = former_store;
+      if (!protection.empty() && MemberText(entry, "protection") != pkcs11::kSoftware) entry["protection"] = protection;
+    }
     if (const auto pem = public_keys.find(version.label); pem != public_keys.end()) entry["publicKey"] = pem->second;
     if (const auto state = key.StateOf(version.version); state != api::VersionState::kActive)
       entry["state"] = ToString(state);

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include <span>
 #include "src/base/result.h"
 #include "src/crypto/secret.h"
 
@@ -13,5 +14,11 @@ namespace rempart::pkcs11 {
 // already, which may be this one, damaged), kTransient with what the module said.
 Result<bool> PrepareToken(const std::string& module, const std::string& label,
                           const crypto::Secret& security_officer_pin, const crypto::Secret& pin);
+
+// If one of `former_pins` opens the token and `pin` does not, sets the user's PIN to `pin`, and the security officer's
+// if it was the same. Returns whether it did. Only for SoftHSM: wrong PINs can lock other HSMs. Call it before any
+// Token is opened, and again after a crash.
+Result<bool> ChangeSoftHsmPin(const std::string& module, const std::string& label, const crypto::Secret& pin,
+                              std::span<const crypto::Secret> former_pins);
 
 }  // namespace rempart::pkcs11

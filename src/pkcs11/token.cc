@@ -345,7 +345,10 @@ class ModuleToken final : public Token {
 
   Duration Stuck() override { return engine_->workers.Stuck(); }
   std::string Warning() override { return engine_->login.warning().Text(); }
-  TokenLimits Limits() override { return {engine_->workers.SessionLimit(), engine_->keys.uses_short_labels()}; }
+  TokenLimits Limits() override {
+    return {engine_->workers.SessionLimit(), engine_->keys.uses_short_labels(), engine_->login.protection(),
+            engine_->login.own_files()};
+  }
 
  private:
   Status NoteRoom(const std::string& need, Status stored) {

@@ -85,6 +85,17 @@ struct TokenOptions {
 struct TokenLimits {
   int sessions = 0;           // as CK_TOKEN_INFO says; 0 if it names no limit
   bool short_labels = false;  // it refused a long label
+  std::string protection;     // kSoftware, kHardware or kWrapped; "" before the first login
+  bool own_files = false;     // it is a token in this process's SoftHSM folder, through whichever module
+};
+
+// How keys are protected. The first two are what the module says of its slot (CKF_HW_SLOT).
+inline constexpr char kSoftware[] = "Software", kHardware[] = "Hardware", kWrapped[] = "Wrapped";
+
+// Where a key is, for a Token that combines several.
+struct KeyPlace {
+  std::string former_store;  // "" for the token that gets new keys
+  std::string protection;
 };
 
 // Thread-safe. Errors: kTransient (the HSM is unavailable or hangs; later calls try again), kNotFound (no key has that
@@ -143,7 +154,9 @@ class Token {
   // Returns what will cause an outage later, with its fix, or "": the HSM is full, or its PIN is about to be locked or
   // must be changed. Does not call the HSM. Probe brings it up to date, once in ten seconds.
   virtual std::string Warning() { return ""; }
-  virtual TokenLimits Limits() { return {}; }  // does not call the HSM
+  // These two do not call the HSM.
+  virtual TokenLimits Limits() { return {}; }
+  virtual KeyPlace PlaceOf(const std::string& /*label*/) { return {}; }
 };
 
 // While it lives, this thread calls the module directly, as long as the module responds quickly. Use it on threads that

@@ -86,6 +86,8 @@ Answer<void> TokenLogin::Begin() {
   max_sessions_ = MaxSessionsOf(*token);
   soft_hsm_ = FieldOf(token->manufacturerID).starts_with("SoftHSM");
   folder_ = soft_hsm_ ? TokenFiles().FolderOf(FieldOf(token->serialNumber)) : "";
+  own_files_ = !folder_.empty();
+  protection_ = copies_ ? kSoftware : kHardware;
   if (const auto in = LogIn(token->flags); !in) return in;
   (void)ReadInfo();  // a login resets the count of wrong PINs
   auto tried = SelfTest();

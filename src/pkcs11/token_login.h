@@ -43,6 +43,8 @@ class TokenLogin {
   const std::string& folder() const { return folder_; }
   int max_sessions() const { return max_sessions_; }  // 0 if the token names no limit
 
+  const char* protection() const { return protection_; }  // see TokenLimits
+  bool own_files() const { return own_files_; }
   TokenWarning& warning() { return warning_; }
   // Reads CK_TOKEN_INFO, and passes it to the warning.
   Answer<CK_TOKEN_INFO> ReadInfo();
@@ -62,6 +64,8 @@ class TokenLogin {
   bool copies_ = false, soft_hsm_ = false;
   std::string folder_;
   std::atomic<int> max_sessions_ = 0;
+  std::atomic<const char*> protection_ = "";
+  std::atomic<bool> own_files_ = false;
   TokenWarning warning_;
   TrialKey own_key_;
   Session keeper_;  // its copies live, and the login lasts, until it is closed

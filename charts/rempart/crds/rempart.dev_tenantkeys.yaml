@@ -369,9 +369,17 @@ spec:
                       description: When it was created.
                       format: date-time
                       type: string
+                    formerStore:
+                      description: The former key store that has it. Unset for the current store.
+                      maxLength: 128
+                      type: string
                     lastUsed:
                       description: When it was last used, updated once a minute. Unset if no use is known.
                       format: date-time
+                      type: string
+                    protection:
+                      description: Software or Hardware, as its PKCS#11 module says.
+                      maxLength: 32
                       type: string
                     publicKey:
                       description: Its public key in PEM, if it has one.

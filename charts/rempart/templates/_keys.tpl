@@ -91,6 +91,29 @@ Parallel
 {{- list $container | toYaml -}}
 {{- end -}}
 
+{{/* Fails if SoftHSM serves now, and the upgrade would leave it without its PIN. */}}
+{{- define "rempart.validateKeysPin" -}}
+{{- $name := include "rempart.keys" . -}}
+{{- $ns := .Release.Namespace -}}
+{{- $hsm := (include "rempart.keysValues" . | fromYaml).hsm -}}
+{{- $existing := lookup "apps/v1" "StatefulSet" $ns $name -}}
+{{- if and (dig "status" "readyReplicas" 0 $existing) (eq (dig "status" "currentRevision" "" $existing) (dig "status" "updateRevision" "" $existing)) (lookup "v1" "ConfigMap" $ns (printf "%s-softhsm" $name)) -}}
+{{- $generated := printf "%s-pin" $name -}}
+{{- $pins := list -}}
+{{- range concat (list ($hsm.pinSecretName | default $generated)) ($hsm.formerPinSecretNames | default list) (empty $hsm.module | ternary list (list $generated)) -}}
+{{- $pins = append $pins (lookup "v1" "Secret" $ns . | dig "data" "pin" "" | b64dec | trimAll "\r\n") -}}
+{{- end -}}
+{{- range $existing.spec.template.spec.volumes -}}
+{{- if eq .name "pin" -}}
+{{- $pin := lookup "v1" "Secret" $ns .secret.secretName | dig "data" "pin" "" | b64dec | trimAll "\r\n" -}}
+{{- if and $pin (not (has $pin $pins)) -}}
+{{- fail (printf "keys.hsm.formerPinSecretNames: SoftHSM's existing keys open only with the PIN in the Secret %s. Add that name to this list; see docs/key-stores.md" .secret.secretName) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The rules for keys.* that the schema cannot express. */}}
 {{- define "rempart.validateKeys" -}}
 {{- with include "rempart.keysValues" . | fromYaml -}}
@@ -113,6 +136,7 @@ Parallel
 {{- fail "keys.hsm.pinSecretName: required with keys.hsm.module. The HSM already has a PIN, and wrong ones can lock it. Name a Secret whose key \"pin\" has it" -}}
 {{- end -}}
 {{- end -}}
+{{- include "rempart.validateKeysPin" $ -}}
 {{- with .ledger.archive -}}
 {{- if and .url (not .credentialsSecretName) -}}
 {{- fail "keys.ledger.archive.credentialsSecretName: required with keys.ledger.archive.url. Name a Secret with access-key-id and secret-access-key" -}}

@@ -3,6 +3,14 @@
 {{- $name := include "rempart.keys" $ }}
 {{- $ns := $.Release.Namespace }}
 {{- $embedded := not .hsm.module }}
+{{- /* SoftHSM's token may be on the volume from before the move. This is skipped where the admin configures SoftHSM. */}}
+{{- $moved := not (or $embedded (contains "softhsm" .hsm.module) (contains "SOFTHSM2_CONF" (toJson .hsm.env))) }}
+{{- $formerPins := .hsm.formerPinSecretNames | default list }}
+{{- if $moved }}{{ $formerPins = append $formerPins (printf "%s-pin" $name) | uniq }}{{ end }}
+{{- $softhsm := ternary "former-softhsm" "softhsm" $moved }}
+{{- $storeSecrets := dict }}
+{{- range $i, $secret := $formerPins }}{{ $_ := set $storeSecrets (printf "former-pin-%d" $i) $secret }}{{ end }}
+{{- range $i, $hsm := .hsm.former }}{{ $_ := set $storeSecrets (printf "former-hsm-%d" $i) .pinSecretName }}{{ end }}
 {{- $several := gt (int .replicas) 1 }}
 {{- $archive := .ledger.archive }}
 {{- $resources := .resources }}
@@ -22,18 +30,18 @@ spec:
   {{- end }}
   ports:
   - {name: https, port: 8200, targetPort: https, protocol: TCP}
-{{- if $embedded }}
+{{- if or $embedded $moved }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $name }}-softhsm
+  name: {{ $name }}-{{ $softhsm }}
   namespace: {{ $ns }}
   labels:
     {{- include "rempart.keysLabels" $ | nindent 4 }}
 data:
   softhsm2.conf: |
-    directories.tokendir = /var/lib/softhsm
+    directories.tokendir = /var/lib/{{ $softhsm }}
     objectstore.backend = file
     log.level = ERROR
 {{- end }}
@@ -118,8 +126,8 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- $environment := .hsm.env }}
-      {{- if $embedded }}
-      {{- $environment = append $environment (dict "name" "SOFTHSM2_CONF" "value" "/etc/softhsm/softhsm2.conf") }}
+      {{- if or $embedded $moved }}
+      {{- $environment = append $environment (dict "name" "SOFTHSM2_CONF" "value" (printf "/etc/%s/softhsm2.conf" $softhsm)) }}
       {{- end }}
       {{- if or $embedded .extraInitContainers }}
       initContainers:
@@ -164,6 +172,12 @@ spec:
         {{- end }}
         - --hsm-token={{ .hsm.token }}
         - --hsm-pin-file=/etc/rempart-keys/pin/pin
+        {{- range $i, $_ := $formerPins }}
+        - --former-pin-file=/etc/rempart-keys/former-pin-{{ $i }}/pin
+        {{- end }}
+        {{- range $i, $hsm := .hsm.former }}
+        - {{ printf "--former-hsm=pkcs11:token=%s?module-path=%s&pin-source=/etc/rempart-keys/former-hsm-%d/pin&x-iv=%s&x-reserved=%s" .token .module $i (.iv | default "ours") (.reserved | default "" | urlquery | replace "+" "%20") | quote }}
+        {{- end }}
         {{- with .hsm.pinRetry }}
         - --hsm-pin-retry={{ int . }}
         {{- end }}
@@ -228,9 +242,12 @@ spec:
         {{- end }}
         volumeMounts:
         - {name: state, mountPath: /var/lib/rempart-keys, subPath: state}
-        {{- if $embedded }}
-        - {name: state, mountPath: /var/lib/softhsm, subPath: softhsm}
-        - {name: softhsm, mountPath: /etc/softhsm, readOnly: true}
+        {{- if or $embedded $moved }}
+        - {name: state, mountPath: /var/lib/{{ $softhsm }}, subPath: softhsm}
+        - {name: softhsm, mountPath: /etc/{{ $softhsm }}, readOnly: true}
+        {{- end }}
+        {{- range $volume, $_ := $storeSecrets }}
+        - {name: {{ $volume }}, mountPath: /etc/rempart-keys/{{ $volume }}, readOnly: true}
         {{- end }}
         - {name: pin, mountPath: /etc/rempart-keys/pin, readOnly: true}
         - {name: tls, mountPath: /etc/rempart-keys/tls, readOnly: true}
@@ -247,9 +264,14 @@ spec:
       {{- include "rempart.keysContainer" (dict "container" . "resources" $resources) | nindent 6 }}
       {{- end }}
       volumes:
-      {{- if $embedded }}
+      {{- if or $embedded $moved }}
       - name: softhsm
-        configMap: {name: {{ $name }}-softhsm}
+        configMap: {name: {{ $name }}-{{ $softhsm }}}
+      {{- end }}
+      {{- range $volume, $secret := $storeSecrets }}
+      # Optional: a missing Secret must stop only the keys of its own store.
+      - name: {{ $volume }}
+        secret: {secretName: {{ $secret }}, defaultMode: 0440, optional: true}
       {{- end }}
       - name: pin
         secret: {secretName: {{ .hsm.pinSecretName | default (printf "%s-pin" $name) }}, defaultMode: 0440}

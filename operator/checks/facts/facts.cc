@@ -7,6 +7,7 @@
 #include "operator/api/key_destruction.h"
 #include "operator/api/names.h"
 #include "operator/api/node_marks.h"
+#include "operator/api/version_ranges.h"
 #include "src/base/printable.h"
 
 namespace rempart::checks {
@@ -143,7 +144,11 @@ WorkloadFacts ReadWorkloadFacts(kube::View workload) {
 }
 
 KeyFacts ReadKeyFacts(kube::View key) {
-  const kube::View status = key["status"];
+  const kube::View status = key["status"], reason = FindCondition(status, "Ready")["reason"];
+  std::set<std::int64_t> software;
+  status["versions"].ForEachElement([&](kube::View version) {
+    if (version["protection"].Str() == "Software") software.insert(version["version"].Int());
+  });
   return {ShownText(key["metadata"]["namespace"]),
           ShownText(key["metadata"]["name"]),
           ShownText(status["region"]),
@@ -151,8 +156,10 @@ KeyFacts ReadKeyFacts(kube::View key) {
           ShownText(status["state"]),
           status["uses"].Int(),
           IsRestored(status),
-          FindCondition(status, "Ready")["reason"].Str().ends_with(
-              "KeyMissing")};  // also FormerKeyMissing and OlderKeyMissing
+          reason.Str().ends_with("KeyMissing"),  // also FormerKeyMissing and OlderKeyMissing
+          ShownText(reason),
+          status["latestVersion"].Int() > 0,
+          api::VersionRanges(software)};
 }
 
 std::optional<SiteFacts> ReadSiteFacts(kube::View attestation) {

@@ -45,6 +45,9 @@ struct KeyFacts {
   std::int64_t uses = 0;
   bool restored = false;  // it was destroyed, and the HSM has it again
   bool missing = false;   // the HSM lacks it, or a version that is not retired
+  std::string reason{};   // of Ready
+  bool has_served = false;
+  std::string in_software{};  // versions, such as "1-3"
 };
 struct DestructionFacts {
   std::string key, region, requested_by, approved_by, phase;  // key: NAMESPACE/NAME

@@ -196,6 +196,14 @@ CommandResult ImportDestructions(const std::string& labels, KeyServiceClient& cl
 
 CommandResult DescribeRestore(const std::string& what, const Json& answer) {
   if (ValueAt(answer, {"staged"}) != true) return Unusable("the key service did not confirm the restore: see its log");
+  if (const Json* stores = FindMember(answer, "stores")) {
+    return {fmt::format(
+        "restoring {}\n{}{}{}The key service restarts now, and keeps its keys and its ledger.\n", what,
+        stores->empty() ? "No further key store is needed.\n"
+                        : ListKeysUnder("It adds these former key stores", *stores),
+        ListKeysUnder("These keys are still missing; restore another backup too", ValueAt(answer, {"missing"})),
+        ListKeysUnder("It holds destroyed keys, which stay unusable", ValueAt(answer, {"destroyed"})))};
+  }
   // An older key service neither tries the PIN nor can undo.
   const bool opened = answer.contains("versions");
   return {fmt::format(
@@ -229,15 +237,17 @@ void AddBackupOptions(CLI::App& command, KeyArguments& arguments) {
 
 void AddRestoreOptions(CLI::App& command, KeyArguments& arguments) {
   auto* file = command.add_option("FILE", arguments.file, "File that `key backup` wrote");
-  command.add_flag("--force", arguments.force,
-                   "Restore even if the token has tenants' keys; undo even if keys stop working");
+  command.add_flag(
+      "--force", arguments.force,
+      "Replace a token that does not open, or whose keys are all in the backup; undo even if keys stop working");
   command
       .add_option("--destroyed", arguments.certificates,
                   "Certificates of keys that were destroyed after the backup, for a cluster that lacks their "
                   "KeyDestructions. Without FILE, it only imports them")
       ->type_name("FILE");
-  command.add_flag("--undo", arguments.undo, "Roll back to the token that the last restore replaced")->excludes(file);
-  command.footer("The key service needs the same region, token label and PIN as when the backup was taken.");
+  command.add_flag("--undo", arguments.undo, "Roll back the last restore")->excludes(file);
+  command.footer(
+      "No key is dropped. The key service needs the backup's region, and its PIN as the current or a former one.");
 }
 
 CommandResult BackUpKeys(const KeyArguments& arguments, const KeyCommandDeps& deps) {
@@ -263,6 +273,9 @@ CommandResult RestoreKeys(const KeyArguments& arguments, const KeyCommandDeps& d
   const auto answer = arguments.undo ? client.CallJson(endpoint, "undo", {{"force", arguments.force}})
                                      : UploadBackup(client, "restore", {{"force", arguments.force}}, backup->bytes);
   if (!answer) return Unusable(answer.error().message);
+  if (const Json* stores = FindMember(*answer, "stores"); stores != nullptr && arguments.undo)
+    return {stores->empty() ? "Nothing to undo: no key store is left from the last restore.\n"
+                            : ListKeysUnder("The key service restarts now without these stores", *stores)};
   return DescribeRestore(arguments.undo
                              ? "the replaced token, last changed at " + Printable(MemberText(*answer, "created"), 40)
                              : arguments.file + ": " + backup->description,

@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 
 #include "operator/cli/keys/key_backup_commands.h"
+#include "operator/cli/keys/key_store_commands.h"
 #include "operator/cli/keys/key_uses_command.h"
 #include "operator/cli/keys/key_version_commands.h"
 #include "operator/cli/keys/key_view.h"
@@ -25,6 +26,8 @@ CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments) {
   auto* list = add("list", "List TenantKeys, with their last use and next rotation");
   list->add_option("-n,--namespace", arguments.ns, "Their namespace; default the context's");
   list->add_flag("-A,--all-namespaces", arguments.all_namespaces, "List those of all namespaces");
+  list->add_flag("--deleted", arguments.deleted,
+                 "Instead, list the keys that no TenantKey uses, also of deleted namespaces; for admins");
   auto* describe = add_for_key("describe", "Show a TenantKey's versions, and when each was last used");
   auto* rotate = add_for_key("rotate", "Create a new version of a TenantKey");
   auto* retire = add_for_key("retire", "Deny the use of old versions; they stay in the HSM");
@@ -43,25 +46,31 @@ CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments) {
 
   auto* backup = add("backup", "Back up the embedded SoftHSM's token to a file, without the PIN");
   AddBackupOptions(*backup, arguments);
-  auto* restore = add("restore", "Replace the embedded SoftHSM's token with a backup, and restart the key service");
+  auto* restore = add("restore", "Add the keys of a backup, and restart the key service");
   AddRestoreOptions(*restore, arguments);
 
+  auto* stores = add("stores", "List the current and former key stores, and which key versions still need them");
+  auto* remove = add("remove-store", "Remove a former key store that no key needs, and restart the key service");
+  remove->add_option("NAME", arguments.store, "Name of the store, as `key stores` shows it")->required();
+  remove->add_flag("--force", arguments.force, "Remove it even if keys stop working");
   auto* uses = add_for_key("uses", "Show a TenantKey's records in the ledger (the audit log)");
   uses->footer("Exit status: 0 complete, 1 a replica's records are missing, 2 no answer.");
   uses->add_option("--since", arguments.since, "A duration like 30m or 48h, or a time like 2026-11-22T10:23:00Z")
       ->capture_default_str();
-  for (auto* command : {list, describe, uses})
+  for (auto* command : {list, describe, uses, stores})
     command->add_option("-o,--output", arguments.format, "table or json")
         ->capture_default_str()
         ->check(CLI::IsMember({"table", "json"}));
 
-  for (auto* command : {backup, restore, uses}) AddServiceOptions(*command, arguments.service);
+  for (auto* command : {backup, restore, uses, list, stores, remove}) AddServiceOptions(*command, arguments.service);
   AddReplicaOption(*uses, arguments.service);
   return key;
 }
 
 CommandResult RunKeyCommand(const KeyArguments& arguments, const KeyCommandDeps& deps) {
   if (arguments.action == "uses") return ShowKeyUses(arguments, deps);
+  if (arguments.action == "stores" || arguments.deleted) return ShowKeyStores(arguments, deps);
+  if (arguments.action == "remove-store") return RemoveKeyStore(arguments, deps);
   if (arguments.action == "list") return ListKeys(arguments, deps);
   if (arguments.action == "describe") return DescribeKey(arguments, deps);
   if (arguments.action != "backup" && arguments.action != "restore") return ChangeKeyVersions(arguments, deps);

@@ -20,7 +20,8 @@ struct KeyArguments {
   std::string file;
   std::string verify;                     // `backup --verify`
   std::vector<std::string> certificates;  // `restore --destroyed`
-  bool force = false, undo = false, replaced = false;
+  bool force = false, undo = false, replaced = false, deleted = false;
+  std::string store;
   std::string ns, key, since = "1h", format = "table", timeout = "60s";
   bool all_namespaces = false;
   std::int64_t version = 0;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "operator/api/names.h"
+#include "operator/api/version_ranges.h"
 #include "operator/cli/common/layout.h"
 #include "operator/cli/keys/service_outage.h"
 #include "src/base/json_members.h"
@@ -35,10 +36,11 @@ Json SummarizeKey(const Json& key) {
   const Json& spec = ValueAt(key, {"spec"});
   const Json& status = ValueAt(key, {"status"});
   const Json ready = ReadyConditionOf(key);
-  Json versions = ArrayAt(status, {"versions"}), last_used;
+  Json versions = ArrayAt(status, {"versions"}), last_used, in_software = Json::array();
   for (Json& version : versions) {
     if (!version.is_object()) continue;
     version.emplace("state", "Active");
+    if (MemberText(version, "protection") == "Software") in_software.push_back(ValueAt(version, {"version"}));
     if (MemberText(version, "lastUsed") > TextOrEmpty(last_used)) last_used = version["lastUsed"];
   }
   Json summary = {{"namespace", ValueAt(key, {"metadata", "namespace"})},
@@ -57,6 +59,7 @@ Json SummarizeKey(const Json& key) {
                   {"uses", ValueAt(status, {"uses"})},
                   {"lastUsed", std::move(last_used)},
                   {"versions", std::move(versions)},
+                  {"inSoftware", std::move(in_software)},
                   {"destruction", ValueAt(status, {"destruction"})}};
   if (!HasCurrentStatus(key)) {
     summary["reason"] = "NotReconciled";
@@ -70,10 +73,14 @@ std::string KeysTable(const Json& keys, bool all_namespaces) {
   constexpr std::array kMembers{"namespace", "name",     "algorithm",   "latestVersion",
                                 "reason",    "lastUsed", "nextRotation"};
   std::vector<std::vector<std::string>> rows{
-      {"NAMESPACE", "NAME", "ALGORITHM", "VERSION", "STATUS", "LAST USED", "NEXT ROTATION"}};
+      {"NAMESPACE", "NAME", "ALGORITHM", "VERSION", "STATUS", "LAST USED", "NEXT ROTATION", "IN SOFTWARE"}};
   for (const Json& key : keys) {
     auto& row = rows.emplace_back();
     for (const char* member : kMembers) row.push_back(KeyCell(key[member]));
+    std::set<std::int64_t> software;
+    for (const Json& version : key["inSoftware"])
+      if (version.is_number_integer()) software.insert(version.get<std::int64_t>());
+    row.push_back(software.empty() ? "-" : api::VersionRanges(software));
   }
   if (!all_namespaces)
     for (auto& row : rows) row.erase(row.begin());
@@ -106,11 +113,12 @@ std::string KeyDetails(const Json& key) {
   if (key["versions"].empty()) return AlignedTable(fields);
 
   const bool destroyed = key["reason"] == "Destroyed";
-  std::vector<std::vector<std::string>> versions{{"VERSION", "STATE", "CREATED", "LAST USED"}};
+  std::vector<std::vector<std::string>> versions{{"VERSION", "STATE", "CREATED", "LAST USED", "PROTECTION", "STORE"}};
   for (const Json& version : key["versions"])
-    versions.push_back({KeyCell(ValueAt(version, {"version"})),
-                        destroyed ? "Destroyed" : KeyCell(ValueAt(version, {"state"})),
-                        KeyCell(ValueAt(version, {"created"})), KeyCell(ValueAt(version, {"lastUsed"}))});
+    versions.push_back(
+        {KeyCell(ValueAt(version, {"version"})), destroyed ? "Destroyed" : KeyCell(ValueAt(version, {"state"})),
+         KeyCell(ValueAt(version, {"created"})), KeyCell(ValueAt(version, {"lastUsed"})),
+         KeyCell(ValueAt(version, {"protection"})), KeyCell(ValueAt(version, {"formerStore"}), "current")});
   std::string text = AlignedTable(fields) + "\n" + AlignedTable(versions);
   if (const Json& oldest = ValueAt(key["versions"].back(), {"version"}); oldest.is_number() && oldest > 1)
     text += fmt::format("Versions below {} are not in the status. `kubectl rempart key uses` shows their use.\n",

@@ -76,9 +76,18 @@ LedgerAudit AuditLedgers(const LedgerInventory& inventory, const std::vector<cry
     if (answer != Answer::kProven && audit.answer != Answer::kNotProven) audit.answer = answer;
   };
   const auto is_wanted = [&](std::optional<int> replica) { return !only || !replica || replica == only; };
+  // A ledger that ran between the loss of a volume and the restore was endorsed only afterwards.
+  std::vector<crypto::PublicKey> trusted = public_keys;
+  for (auto& [replica, verdict] : audit.current.ledgers) {
+    if (!verdict.signed_up_to) continue;
+    for (const crypto::PublicKey& key : verdict.signed_up_to->endorsed) {
+      trusted.push_back(key);
+      verdict.notes.push_back("the given key endorses the ledger key " + key.id());
+    }
+  }
   for (const FormerLedger& former : inventory.former) {
     if (!is_wanted(former.replica)) continue;
-    audit.former.push_back({former.folder, former.replica, keys::VerifyLedger(former.copies, public_keys, {})});
+    audit.former.push_back({former.folder, former.replica, keys::VerifyLedger(former.copies, trusted, {})});
     add(audit.former.back().verdict.answer);
   }
   for (const OtherFile& file : inventory.others) {

@@ -130,7 +130,7 @@ class AdminApi::Routes {
       RegionPermission permission;
       std::vector<std::string_view> parameters;
     };
-    static const std::array<Route, 11> kRoutes{{
+    static const std::array<Route, 13> kRoutes{{
         {"backup", &Routes::Backup, kBackupPermission, {"force"}},
         {"restore", &Routes::Restore, kRestorePermission, {"sha256", "size", "offset", "force"}},
         {"saved", &Routes::Saved, kBackupPermission, {"sha256"}},
@@ -139,6 +139,8 @@ class AdminApi::Routes {
         {"undo", &Routes::Undo, kRestorePermission, {"force"}},
         {"replaced", &Routes::Replaced, kBackupPermission, {"path"}},
         {"remove", &Routes::Remove, kRestorePermission, {"path", "sha256"}},
+        {"stores", &Routes::Stores, kLedgerPermission, {}},
+        {"remove-store", &Routes::RemoveStore, kRestorePermission, {"name", "force"}},
         {"files", &Routes::Files, kLedgerPermission, {}},
         {"file", &Routes::File, kLedgerPermission, {"path", "offset"}},
         {"uses", &Routes::Uses, kLedgerPermission, {"namespace", "key", "since", "cursor"}},
@@ -245,12 +247,13 @@ class AdminApi::Routes {
 
   http::ServiceReply RestartWith(const AdminCall& call, const BackupReport& report) {
     call.progress();
-    RecordOrLog(EntryOf(call, "restore", "sha256:" + report.sha256));
+    RecordOrLog(EntryOf(call, "restore", report.sha256.empty() ? "Undone" : "sha256:" + report.sha256));
     log::Warn("a backup was staged; restarting to restore it",
               {{"account", call.caller.ns + "/" + call.caller.service_account}, {"sha256", report.sha256}});
     deps_.restart();
     Json answer = ReportJson(report);
     answer["staged"] = true;
+    if (!report.replaces) answer["stores"] = report.stores;
     return AdminJsonReply(answer);
   }
 
@@ -279,6 +282,20 @@ class AdminApi::Routes {
     Status removed = backups_.RemoveReplaced(MemberText(call.parameters, "path"), sha256);
     if (removed) RecordOrLog(EntryOf(call, "replaced-token-removed", "sha256:" + sha256));
     return AdminEmptyReply(std::move(removed));
+  }
+
+  Result<http::ServiceReply> Stores(const AdminCall& call) {
+    RecordOrLog(EntryOf(call, "export"));
+    return AdminJsonReply(backups_.DescribeStores(call.progress));
+  }
+
+  Result<http::ServiceReply> RemoveStore(const AdminCall& call) {
+    const std::string name = MemberText(call.parameters, "name");
+    if (Status removed = backups_.RemoveStore(name, call.parameters.value("force", false), call.progress); !removed)
+      return Fail(std::move(removed).error());
+    RecordOrLog(EntryOf(call, "store-removed", name));
+    deps_.restart();
+    return AdminEmptyReply({});
   }
 
   Result<http::ServiceReply> Files(const AdminCall& call) {

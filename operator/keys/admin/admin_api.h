@@ -27,7 +27,7 @@ struct AdminOptions {
   std::string state_dir;
   std::string token_label;
   std::string token_folder;   // SoftHSM's directories.tokendir
-  bool embedded_hsm = false;  // false for a vendor's HSM: backup and restore are refused
+  bool embedded_hsm = false;  // the current store is SoftHSM, in that folder
   int replica = 0;
 };
 
@@ -39,11 +39,14 @@ struct AdminDeps {
   std::function<Status(LedgerEntry)> record;
   // Runs the function while no key is being created, also if the HSM is not open.
   std::function<void(const std::function<void()>&)> while_unchanged;
-  std::function<Result<bool>()> has_tenant_keys;  // an error while the HSM's keys are not listed
-  std::function<ExpectedKeys()> expected_keys;    // must not wait for the HSM
-  // Opens a copy of the backup with the service's PIN, and returns the labels of the tenants' key versions that work.
+  std::function<std::vector<StoreContent>()> stores;  // with tenants' keys; see KeyStores::Contents
+  std::function<void(bool)> freeze;                   // see KeyStores::Freeze
+  std::function<ExpectedKeys()> expected_keys;        // must not wait for the HSM
+  // Opens a copy of one token with the service's PINs, and returns the labels of the tenants' key versions that work.
   // One call at a time. Errors: kInvalid if the backup is at fault.
   std::function<Result<std::set<std::string>>(const TokenBackup&)> open_backup;
+  // Has that token's ledger key endorse the current one; with `mutual`, also the reverse. One call at a time.
+  std::function<Status(const TokenBackup&, bool mutual)> endorse;
   std::function<std::optional<WallTime>(const std::string& ns)> namespace_created;  // nothing: no such namespace
   std::function<std::vector<int>()> replicas;                                       // ordinals; may be empty
   std::function<void()> restart;  // asks the service to stop and start again; returns at once

@@ -13,11 +13,14 @@
 //   undo       force                                  {staged} and a BackupReport
 //   replaced   path, or nothing                       a token that a restore replaced, or {files: [path]}
 //   remove     path, sha256 of such a token           {}
+//   stores                                            {stores, deleted, problem}; see docs/key-stores.md
+//   remove-store  name, force                         {}
 //   files                                             {replica, replicas, files: [{path, size}]}
 //   file       path, offset                           up to kExportPiece bytes; none at the end
 //   uses       namespace, key, since, cursor          {replica, replicas, records, cursor?, prunedBefore?}
 //
-// A BackupReport is {created, versions, missing: [text], destroyed: [text]}.
+// A BackupReport is {created, versions, missing: [text], destroyed: [text]}. After a restore or undo that keeps the
+// current token, it also has the `stores` that were added or removed.
 #pragma once
 
 #include <cstddef>

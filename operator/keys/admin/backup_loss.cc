@@ -74,4 +74,22 @@ std::vector<std::string> KeysLostByReplacing(const TokenBackup& existing, const 
   return FirstLines(std::move(lost));
 }
 
+std::set<std::string> LabelsAddedTo(const std::set<std::string>& present, std::set<std::string> labels,
+                                    const ExpectedKeys& expected) {
+  const std::set<std::string> destroyed = KeyIdsOf(expected.destroyed);
+  std::erase_if(labels,
+                [&](const std::string& one) { return present.contains(one) || destroyed.contains(KeyIdOf(one)); });
+  return labels;
+}
+
+std::vector<std::string> VersionsOnlyIn(const std::string& name, const std::vector<StoreContent>& stores,
+                                        const ExpectedKeys& expected) {
+  std::set<std::string> own, spared = expected.retired;
+  for (const StoreContent& store : stores) {
+    if (store.name == name && !store.labels) return {"possibly any key: " + store.labels.error().message};
+    if (store.labels) (store.name == name ? own : spared).insert(store.labels->begin(), store.labels->end());
+  }
+  return KeysMissingFrom({}, {.labels = LabelsAddedTo(spared, std::move(own), expected)});
+}
+
 }  // namespace rempart::keys

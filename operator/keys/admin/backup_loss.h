@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "operator/keys/admin/token_backup.h"
+#include "operator/keys/hsm/key_stores.h"
 #include "operator/keys/model/expected_keys.h"
 
 namespace rempart::keys {
@@ -16,6 +17,9 @@ struct ExpectedKeys {
   std::set<std::string> labels;        // in the HSM, also of deleted TenantKeys
   std::set<std::string> destroyed;     // labels; those keys are not expected
   std::string problem;                 // why more may be expected; "" if this is all
+  std::set<std::string> retired{};     // labels below their TenantKey's minVersion
+  std::set<std::string> unused{};      // labels of keys that no TenantKey has
+  bool has_grants = false;             // a TenantKey uses a former key; see KeyRing::Grant
 };
 
 // These two describe keys for people, in at most 51 lines. `labels`: the versions that work in a backup.
@@ -26,5 +30,12 @@ std::vector<std::string> DestroyedKeysIn(const std::set<std::string>& labels, co
 // If `existing` has no inventory, every object of the token counts, because labels are encrypted in its files.
 // The texts come from the backups: print them through Printable.
 std::vector<std::string> KeysLostByReplacing(const TokenBackup& existing, const TokenBackup& replacement);
+
+// Returns the labels in `labels` that are neither in `present`, nor of a destroyed key.
+std::set<std::string> LabelsAddedTo(const std::set<std::string>& present, std::set<std::string> labels,
+                                    const ExpectedKeys& expected);
+// Describes the versions that would stop working without the store `name`, in at most 51 lines.
+std::vector<std::string> VersionsOnlyIn(const std::string& name, const std::vector<StoreContent>& stores,
+                                        const ExpectedKeys& expected);
 
 }  // namespace rempart::keys

@@ -11,8 +11,10 @@
 #include <utility>
 
 #include "operator/keys/admin/staged_restore.h"
+#include "operator/keys/ledger/ledger_endorsement.h"
 #include "operator/keys/model/key_label.h"
 #include "operator/keys/model/label_file.h"
+#include "src/base/json_members.h"
 #include "src/base/log.h"
 #include "src/base/printable.h"
 #include "src/base/read_file.h"
@@ -23,71 +25,107 @@ namespace {
 
 constexpr std::size_t kMaxUnconfirmedBackups = 4, kMaxReportedFromBackup = 51;
 
-// For an error message, which the client cuts at 1 KiB.
-std::string NameSome(const std::vector<std::string>& keys) {
-  return Printable(fmt::format("{}", fmt::join(keys, "; ")), 600);
-}
-
-}  // namespace
-
-Status BackupService::CheckEmbedded() const {
-  if (options_.embedded_hsm && !options_.token_folder.empty()) return {};
-  return Fail(
-      Error::Conflict("the keys are not in the embedded SoftHSM: back up and restore with the HSM's own tools"));
-}
-
-Result<TokenBackup> BackupService::ReadToken(const Progress& progress) const {
-  const auto folders = FindTokenFolders(options_.token_folder, options_.token_label);
-  if (!folders) return Fail(folders.error());
-  if (folders->size() != 1) {
-    return Fail(Error::Conflict(fmt::format("{} has {} tokens with the label {}, and a backup needs exactly one",
-                                            options_.token_folder, folders->size(), options_.token_label)));
-  }
-  TokenBackup backup{options_.region, options_.token_label, deps_.clock.Now(), folders->front(), {}};
+Result<TokenBackup> ReadStableToken(const std::string& path, const std::string& label,
+                                    const BackupService::Progress& progress) {
+  TokenBackup token{.label = label, .folder = std::filesystem::path(path).filename()};
   // No key is created meanwhile, but SoftHSM rewrites files in place at a login and when the ledger's anchor moves.
   constexpr int kMaxReads = 6;
   for (int i = 0; i < kMaxReads; ++i) {
     progress();
-    auto files = ReadTokenContent(options_.token_folder + "/" + backup.folder);
+    auto files = ReadTokenContent(path);
     if (!files) return Fail(std::move(files).error());
-    if (i > 0 && *files == backup.files) return backup;
-    backup.files = *std::move(files);
+    if (i > 0 && *files == token.files) return token;
+    token.files = *std::move(files);
   }
   return Fail(Error::Transient("the token's files keep changing: try again"));
 }
 
-// A large token takes longer to open than a handler may run without progress.
-Result<std::set<std::string>> BackupService::Open(const TokenBackup& backup, const Progress& progress) const {
-  auto opening = std::async(std::launch::async, [&] { return deps_.open_backup(backup); });
-  while (opening.wait_for(std::chrono::seconds(1)) != std::future_status::ready) progress();
-  progress();
-  return opening.get();
+}  // namespace
+
+std::string NameSome(const std::vector<std::string>& keys) {
+  return Printable(fmt::format("{}", fmt::join(keys, "; ")), 600);
+}
+
+Result<TokenBackup> BackupService::ReadTokens(const std::vector<StoreContent>& stores, const Progress& progress) const {
+  std::vector<Result<TokenBackup>> tokens;
+  if (options_.embedded_hsm) {
+    const auto folders = FindTokenFolders(options_.token_folder, options_.token_label);
+    if (!folders) return Fail(folders.error());
+    if (folders->size() != 1) {
+      return Fail(Error::Conflict(fmt::format("{} has {} tokens with the label {}, and a backup needs exactly one",
+                                              options_.token_folder, folders->size(), options_.token_label)));
+    }
+    tokens.push_back(ReadStableToken(options_.token_folder + "/" + folders->front(), options_.token_label, progress));
+  }
+  for (const StoreContent& store : stores) {
+    const std::string label = store.folder.empty() ? "" : TokenLabelIn(store.folder);
+    if (!label.empty()) tokens.push_back(ReadStableToken(store.folder, label, progress));
+  }
+  if (tokens.empty())
+    return Fail(
+        Error::Conflict("the keys are not in the embedded SoftHSM: back up and restore with the HSM's own tools"));
+  for (const auto& token : tokens)
+    if (!token) return token;
+  TokenBackup backup = *std::move(tokens.front());
+  for (std::size_t i = 1; i < tokens.size(); ++i) backup.former.push_back(*std::move(tokens[i]));
+  backup.region = options_.region;
+  backup.created = deps_.clock.Now();
+  if (const Json all = ReadEndorsements(options_.state_dir); !all.empty()) backup.endorsements = CompactJson(all);
+  return backup;
+}
+
+Result<BackupService::OpenedBackup> BackupService::Open(const TokenBackup& backup, const Progress& progress) const {
+  OpenedBackup opened;
+  for (std::size_t i = 0; i <= backup.former.size(); ++i) {
+    const TokenBackup& token = i == 0 ? backup : backup.former[i - 1];
+    auto labels = WithProgress(progress, [&] { return deps_.open_backup(token); });
+    if (!labels && i == 0) return Fail(std::move(labels).error());
+    if (!labels) {
+      opened.problems.push_back("the keys of a former store: " + labels.error().message);
+      continue;
+    }
+    opened.labels.insert(labels->begin(), labels->end());
+    opened.tokens.push_back({&token, *std::move(labels)});
+  }
+  return opened;
+}
+
+std::set<std::string> BackupService::LabelsInVendorHsms(const std::vector<StoreContent>& stores) const {
+  std::set<std::string> labels;
+  for (const StoreContent& store : stores) {
+    const bool covered = store.name.empty() ? options_.embedded_hsm : !store.folder.empty();
+    if (!covered && store.labels) labels.insert(store.labels->begin(), store.labels->end());
+  }
+  return labels;
 }
 
 Result<std::string> BackupService::Take(bool force, const Progress& progress) {
-  if (Status embedded = CheckEmbedded(); !embedded) return Fail(std::move(embedded).error());
   const std::scoped_lock lock(mutex_);
   Result<TokenBackup> backup = Fail(Error::Transient("a key is being created: try again"));
   ExpectedKeys expected;
+  const auto stores = WithProgress(progress, deps_.stores);
   deps_.while_unchanged([&] {
-    backup = ReadToken(progress);
+    backup = ReadTokens(stores, progress);
     expected = deps_.expected_keys();
   });
   if (!backup) return Fail(std::move(backup).error());
   // The copy is listed, not the HSM, which keeps keys in memory after their files are lost.
-  const auto labels = Open(*backup, progress);
-  if (labels) {
-    backup->inventory = KeyInventory{*labels, expected.destroyed};
-    backup->missing = KeysMissingFrom(*labels, expected);
+  const auto opened = Open(*backup, progress);
+  if (opened) {
+    std::set<std::string> safe = LabelsInVendorHsms(stores);
+    safe.insert(opened->labels.begin(), opened->labels.end());
+    backup->inventory = KeyInventory{opened->labels, expected.destroyed};
+    backup->missing = KeysMissingFrom(safe, expected);
+    std::ranges::copy(opened->problems, std::back_inserter(backup->missing));
   } else {
-    backup->missing = {"possibly all keys: " + labels.error().message};
+    backup->missing = {"possibly all keys: " + opened.error().message};
   }
   if (!force && !backup->missing.empty()) {
     return Fail(Error::Conflict("the backup would lack keys (" + NameSome(backup->missing) +
                                 "): keep your earlier backups. The current plugin saves the other keys"));
   }
   auto bytes = EncodeBackup(*backup);
-  if (bytes && labels) taken_.emplace_back(crypto::Sha256Hex(*bytes), *labels);
+  if (bytes && opened) taken_.emplace_back(crypto::Sha256Hex(*bytes), opened->labels);
   if (taken_.size() > kMaxUnconfirmedBackups) taken_.pop_front();
   return bytes;
 }
@@ -99,41 +137,8 @@ Status BackupService::NoteSaved(const std::string& sha256) {
   return AddToLabelFile(options_.state_dir + kBackedUpKeysFile, found->second);
 }
 
-Status BackupService::CheckReplaceable() const {
-  const Result<bool> has_keys = deps_.has_tenant_keys();
-  if (has_keys && !*has_keys) return {};
-  if (has_keys) {
-    return Fail(Error::Conflict(
-        "the token has tenants' keys, and those that are not in the backup would stop working: take a backup first, "
-        "then restore with --force"));
-  }
-  // Labels are encrypted, so without the HSM only a token without any object is known to be unused.
-  const auto folders = FindTokenFolders(options_.token_folder, options_.token_label);
-  if (!folders) return Fail(folders.error());
-  for (const std::string& name : *folders) {
-    const auto files = ReadTokenContent(options_.token_folder + "/" + name);
-    if (!files) return Fail(files.error());
-    if (CountTokenObjects(*files) == 0) continue;
-    return Fail(Error::Conflict("the token may have tenants' keys (" + has_keys.error().message +
-                                "): restore with --force to replace it anyway"));
-  }
-  return {};
-}
-
-// The next start keeps a copy of the token that it replaces, and exits if it cannot.
-Status BackupService::CheckKeepable() const {
-  const auto folders = FindTokenFolders(options_.token_folder, options_.token_label);
-  if (!folders) return Fail(folders.error());
-  for (const std::string& name : *folders) {
-    if (const auto files = ReadTokenContent(options_.token_folder + "/" + name); !files)
-      return Fail(Error(files.error()).While("keep a copy of the token that the restore replaces"));
-  }
-  return {};
-}
-
 // Returns the whole file after its last piece.
 Result<std::optional<std::string>> BackupService::Receive(const BackupPiece& piece) {
-  if (Status embedded = CheckEmbedded(); !embedded) return Fail(std::move(embedded).error());
   if (piece.size > kMaxBackupBytes || piece.offset > piece.size || piece.bytes.size() > piece.size - piece.offset) {
     return Fail(Error::Invalid(
         fmt::format("size: a backup has at most {} MiB, and each piece lies within it", kMaxBackupBytes >> 20U)));
@@ -154,24 +159,28 @@ Result<std::optional<std::string>> BackupService::Receive(const BackupPiece& pie
 
 Result<TokenBackup> BackupService::Decode(std::string_view bytes) const {
   auto backup = DecodeBackup(bytes);
-  if (!backup || (backup->region == options_.region && backup->label == options_.token_label)) return backup;
-  return Fail(Error::Invalid(fmt::format(
-      "the backup is of the region {} and the token {}, but this service has {} and {}: install it with the "
-      "backup's --region and --hsm-token",
-      Printable(backup->region, 100), Printable(backup->label, 100), options_.region, options_.token_label)));
+  if (!backup || backup->region == options_.region) return backup;
+  return Fail(Error::Invalid(
+      fmt::format("the backup is of the region {}, but this service has {}: install it with the backup's --region",
+                  Printable(backup->region, 100), options_.region)));
 }
 
-Result<BackupReport> BackupService::Examine(std::string_view bytes, const TokenBackup& backup,
-                                            const Progress& progress) const {
-  auto labels = Open(backup, progress);
-  if (!labels) return Fail(std::move(labels).error());
+ExpectedKeys BackupService::ExpectedWith(const TokenBackup& backup) const {
   ExpectedKeys expected = deps_.expected_keys();
   if (backup.inventory) {
     expected.labels.insert(backup.inventory->keys.begin(), backup.inventory->keys.end());
     expected.destroyed.insert(backup.inventory->destroyed.begin(), backup.inventory->destroyed.end());
   }
-  BackupReport report{crypto::Sha256Hex(bytes), backup.created, *labels, KeysMissingFrom(*labels, expected),
-                      DestroyedKeysIn(*labels, expected)};
+  return expected;
+}
+
+BackupReport BackupService::Examine(std::string_view bytes, const TokenBackup& backup, const OpenedBackup& opened,
+                                    std::set<std::string> elsewhere) const {
+  const ExpectedKeys expected = ExpectedWith(backup);
+  elsewhere.insert(opened.labels.begin(), opened.labels.end());
+  BackupReport report{crypto::Sha256Hex(bytes), backup.created, opened.labels, KeysMissingFrom(elsewhere, expected),
+                      DestroyedKeysIn(opened.labels, expected)};
+  std::ranges::copy(opened.problems, std::back_inserter(report.missing));
   // In a new cluster, no TenantKey shows what is needed yet.
   for (const std::string& text : backup.missing | std::views::take(kMaxReportedFromBackup)) {
     if (std::ranges::find(report.missing, text) == report.missing.end())
@@ -186,53 +195,38 @@ Result<std::optional<BackupReport>> BackupService::Verify(const BackupPiece& pie
   if (!bytes) return Fail(bytes.error());
   if (!*bytes) return std::nullopt;
   const auto backup = Decode(**bytes);
-  auto report = backup ? Examine(**bytes, *backup, progress) : Fail(backup.error());
-  if (!report) return Fail(std::move(report).error());
-  if (Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, report->labels); !noted)
+  const auto opened = backup ? Open(*backup, progress) : Fail(backup.error());
+  if (!opened) return Fail(opened.error());
+  if (Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, opened->labels); !noted)
     return Fail(std::move(noted).error());
-  return *std::move(report);
+  return Examine(**bytes, *backup, *opened, LabelsInVendorHsms(WithProgress(progress, deps_.stores)));
 }
 
-Result<BackupReport> BackupService::Stage(std::string_view bytes, bool may_lack_keys, const Progress& progress) {
-  const auto backup = Decode(bytes);
-  if (!backup) return Fail(backup.error());
-  progress();
-  if (Status keepable = CheckKeepable(); !keepable) return Fail(std::move(keepable).error());
-  auto report = Examine(bytes, *backup, progress);
-  if (!report) return report;
-  if (!may_lack_keys && !report->missing.empty())
-    return Fail(Error::Conflict("these keys would stop working, so add --force: " + NameSome(report->missing)));
-  Status staged = backup->inventory
-                      ? AddToLabelFile(options_.state_dir + kDestroyedKeysFile, backup->inventory->destroyed)
-                      : Status();
-  if (staged) staged = StageRestore(options_.state_dir, bytes);
-  return staged ? report : Fail(std::move(staged).error());
-}
-
-Result<std::optional<BackupReport>> BackupService::Restore(const BackupPiece& piece, bool force,
-                                                           const Progress& progress) {
-  const std::scoped_lock lock(mutex_);
-  const auto bytes = Receive(piece);
-  if (!bytes) return Fail(bytes.error());
-  if (!*bytes) return std::nullopt;
-  if (Status replaceable = force ? Status() : CheckReplaceable(); !replaceable)
-    return Fail(std::move(replaceable).error());
-  auto report = Stage(**bytes, true, progress);
-  if (!report) return Fail(std::move(report).error());
-  if (const Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, report->labels); !noted)
-    log::Warn("cannot note which keys the restored backup has", {{"error", noted.error()}});
-  return *std::move(report);
-}
-
-Result<BackupReport> BackupService::Undo(bool force, const Progress& progress) {
-  if (Status embedded = CheckEmbedded(); !embedded) return Fail(std::move(embedded).error());
-  const std::scoped_lock lock(mutex_);
-  const auto names = ListReplacedTokens(options_.state_dir);
-  if (!names) return Fail(names.error());
-  if (names->empty()) return Fail(Error::Conflict("there is no restore to undo: the volume has no replaced token"));
-  const auto bytes = ReadReplaced(names->front());
-  if (!bytes) return Fail(bytes.error());
-  return Stage(*bytes, force, progress);
+Json BackupService::DescribeStores(const Progress& progress) const {
+  const auto stores = WithProgress(progress, deps_.stores);
+  const ExpectedKeys expected = deps_.expected_keys();
+  Json list = Json::array(), unused = Json::array();
+  for (const StoreContent& store : stores) {
+    list.push_back({{"name", store.name.empty() ? "current" : store.name},
+                    {"protection", store.protection},
+                    {"versions", store.labels ? store.labels->size() : 0},
+                    {"problem", store.labels ? "" : store.labels.error().message},
+                    {"neededFor",
+                     store.name.empty() ? std::vector<std::string>() : VersionsOnlyIn(store.name, stores, expected)}});
+  }
+  std::map<std::string, std::vector<KeyLabel>> by_key;
+  for (const std::string& text : expected.unused)
+    if (auto label = ReadKeyLabel(text)) by_key[KeyIdOf(text)].push_back(*std::move(label));
+  for (const auto& [id, versions] : by_key) {
+    const KeyLabel& first = *std::ranges::min_element(versions, {}, &KeyLabel::created);
+    unused.push_back({{"namespace", first.ns},
+                      {"name", first.name},
+                      {"keyUID", first.key_uid},
+                      {"algorithm", ToString(first.algorithm)},
+                      {"versions", versions.size()},
+                      {"created", FormatTime(first.created)}});
+  }
+  return {{"stores", std::move(list)}, {"deleted", std::move(unused)}, {"problem", expected.problem}};
 }
 
 Status BackupService::NoteDestroyed(std::string_view labels) {

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include <future>
 #include "operator/keys/admin/admin_api.h"
 #include "operator/keys/admin/token_backup.h"
 #include "src/base/result.h"
@@ -32,7 +33,20 @@ struct BackupReport {
   WallTime created{};
   std::set<std::string> labels;                 // of the tenants' key versions that work
   std::vector<std::string> missing, destroyed;  // see KeysMissingFrom and DestroyedKeysIn
+  bool replaces = false;                        // of a restore: it is staged to replace the current token
+  std::vector<std::string> stores{};            // that a restore added, or that its undo removed
 };
+
+// A large token takes longer to open or list than a handler may run without progress.
+auto WithProgress(const std::function<void()>& progress, auto work) {
+  auto result = std::async(std::launch::async, std::move(work));
+  while (result.wait_for(std::chrono::seconds(1)) != std::future_status::ready) progress();
+  progress();
+  return result.get();
+}
+
+// For an error message, which the client cuts at 1 KiB.
+std::string NameSome(const std::vector<std::string>& keys);
 
 // Owned by the AdminApi, like `deps` and `options`. Thread-safe; calls run one at a time, which bounds their memory.
 // Errors: kConflict where the service's state forbids it, kInvalid for a bad file, and those of the disk.
@@ -47,11 +61,16 @@ class BackupService {
   // The keys of a backup count as saved only once its receiver has it on disk.
   Status NoteSaved(const std::string& sha256);
 
-  // These two return nothing until the last piece has arrived. Restore stages the backup.
+  // These two return nothing until the last piece has arrived. Restore adds those of the backup's tokens that have new
+  // keys as former stores. It replaces the current token if that has no tenant's key; with `force`, also if it has none
+  // that the backup lacks, or does not open.
   Result<std::optional<BackupReport>> Verify(const BackupPiece& piece, const Progress& progress);
   Result<std::optional<BackupReport>> Restore(const BackupPiece& piece, bool force, const Progress& progress);
-  // Stages the token that the last restore replaced. It needs `force` if that token lacks keys.
+  // Removes the stores that the last restore added, or stages the token that it replaced. These two need `force` if
+  // keys would stop working.
   Result<BackupReport> Undo(bool force, const Progress& progress);
+  Status RemoveStore(const std::string& name, bool force, const Progress& progress);
+  Json DescribeStores(const Progress& progress) const;  // see admin_protocol.h
   // The keys of these labels, one a line, are unusable from the next start on.
   Status NoteDestroyed(std::string_view labels);
 
@@ -60,19 +79,37 @@ class BackupService {
   Status RemoveReplaced(const std::string& name, const std::string& sha256);
 
  private:
-  Status CheckEmbedded() const;
-  Result<TokenBackup> ReadToken(const Progress& progress) const;
-  Result<std::set<std::string>> Open(const TokenBackup& backup, const Progress& progress) const;
+  struct OpenedToken {
+    const TokenBackup* token;
+    std::set<std::string> labels;
+  };
+  struct OpenedBackup {
+    std::vector<OpenedToken> tokens;    // the backup's own first
+    std::set<std::string> labels;       // of all
+    std::vector<std::string> problems;  // why a former store's token is not among them
+  };
+
+  Result<TokenBackup> ReadTokens(const std::vector<StoreContent>& stores, const Progress& progress) const;
+  Result<OpenedBackup> Open(const TokenBackup& backup, const Progress& progress) const;
   Result<std::optional<std::string>> Receive(const BackupPiece& piece);
   Result<TokenBackup> Decode(std::string_view bytes) const;
-  Result<BackupReport> Examine(std::string_view bytes, const TokenBackup& backup, const Progress& progress) const;
-  Result<BackupReport> Stage(std::string_view bytes, bool may_lack_keys, const Progress& progress);
-  Status CheckReplaceable() const;
+  ExpectedKeys ExpectedWith(const TokenBackup& backup) const;
+  // `elsewhere`: labels that the backup need not have.
+  BackupReport Examine(std::string_view bytes, const TokenBackup& backup, const OpenedBackup& opened,
+                       std::set<std::string> elsewhere) const;
+  std::set<std::string> LabelsInVendorHsms(const std::vector<StoreContent>& stores) const;
+
+  // These are in backup_restore.cc.
+  Result<BackupReport> Merge(std::string_view bytes, const TokenBackup& backup, const OpenedBackup& opened, bool force,
+                             const Progress& progress);
+  Result<bool> ShouldReplace(const StoreContent& current, const OpenedToken& with, bool force) const;
+  Status RemoveStores(const std::vector<std::string>& names, bool force, const Progress& progress);
   Status CheckKeepable() const;
 
   const AdminDeps& deps_;
   const AdminOptions& options_;
   std::mutex mutex_;
+  bool restored_ = false;                                            // guarded by mutex_
   std::string upload_, upload_sha256_;                               // guarded by mutex_
   std::deque<std::pair<std::string, std::set<std::string>>> taken_;  // digests and labels; guarded by mutex_
 };

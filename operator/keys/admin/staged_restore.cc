@@ -24,6 +24,7 @@ namespace rempart::keys {
 namespace {
 
 constexpr const char* kStagedBackup = "/restore.backup";
+constexpr const char *kStoresFolder = "/stores/", *kUnfinishedStore = "/.new-store";
 
 Status RestoreStep(std::string_view doing, const std::string& path, const std::error_code& error) {
   return error ? Fail(Error::Transient(fmt::format("{} {}: {}", doing, path, error.message()))) : Status();
@@ -135,6 +136,43 @@ Result<std::vector<std::string>> ListReplacedTokens(const std::string& state_dir
     return std::filesystem::last_write_time(state_dir + "/" + name, ignored);
   });
   return names;
+}
+
+std::map<std::string, std::string> ListRestoredStores(const std::string& state_dir) {
+  std::map<std::string, std::string> folders;
+  const std::string all = state_dir + kStoresFolder;
+  for (const std::string& name : FolderEntries(all).value_or(std::vector<std::string>())) {
+    for (const std::string& token : FolderEntries(all + name).value_or(std::vector<std::string>()))
+      if (IsPlainName(token)) folders[name] = fmt::format("{}{}/{}", all, name, token);
+  }
+  return folders;
+}
+
+void RemoveUnfinishedStores(const std::string& state_dir) { (void)RemoveTree(state_dir + kUnfinishedStore); }
+
+Result<std::string> AddRestoredStore(const std::string& state_dir, const TokenBackup& token) {
+  const std::string all = state_dir + kStoresFolder, fresh = state_dir + kUnfinishedStore;
+  std::error_code error;
+  std::filesystem::create_directory(all, error);
+  std::string name = "restored-1";
+  for (int i = 2; std::filesystem::exists(all + name, error); ++i) name = fmt::format("restored-{}", i);
+  Status added = RemoveTree(fresh);
+  if (added) added = WriteTokenContent(fresh + "/" + token.folder, token.files);
+  if (added) added = SyncVolume(fresh);
+  if (added) added = MoveTree(fresh, all + name);
+  if (added) added = SyncVolume(all);
+  RemoveUnfinishedStores(state_dir);
+  if (!added) return Fail(std::move(added).error());
+  return name;
+}
+
+// After a crash, the rest of the token shows as a store that can be removed again.
+Status SetTokenAside(const std::string& state_dir, const std::string& region, const std::string& folder) {
+  const std::filesystem::path path = folder;
+  Status done = KeepReplacedToken(state_dir, path.parent_path(), path.filename(),
+                                  {.region = region, .label = TokenLabelIn(folder)});
+  if (done) done = RemoveTree(folder);
+  return done ? SyncVolume(path.parent_path()) : done;
 }
 
 Status StageRestore(const std::string& state_dir, std::string_view backup) {

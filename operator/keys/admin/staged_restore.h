@@ -1,5 +1,6 @@
-// Restores a SoftHSM token in two steps, because its files cannot be replaced while SoftHSM has them open: the running
-// service stages the backup and stops, and applies it when it starts again. One thread at a time.
+// Adds, removes and replaces SoftHSM tokens on the volume. The current token is replaced in two steps, because its
+// files cannot be replaced while SoftHSM has them open: the running service stages the backup and stops, and applies it
+// when it starts again. One thread at a time.
 #pragma once
 
 #include <string>
@@ -21,6 +22,15 @@ Status ApplyStagedRestore(const std::string& state_dir, const std::string& token
 
 // Returns the names of the replaced tokens in the state folder, the last one first.
 Result<std::vector<std::string>> ListReplacedTokens(const std::string& state_dir);
+
+// Restored tokens that serve as former key stores are in STATE/stores/NAME/. Returns each token's folder, by NAME.
+std::map<std::string, std::string> ListRestoredStores(const std::string& state_dir);
+// Returns its NAME. After a crash, it is there whole or not at all.
+Result<std::string> AddRestoredStore(const std::string& state_dir, const TokenBackup& token);
+// Turns the token in `folder` into a replaced token, so a mistake loses nothing.
+Status SetTokenAside(const std::string& state_dir, const std::string& region, const std::string& folder);
+// Removes half-written copies, which would keep keys that are destroyed later.
+void RemoveUnfinishedStores(const std::string& state_dir);
 
 // Creates `folder` with these files, which only their owner can read. Does not sync.
 Status WriteTokenContent(const std::string& folder, const TokenContent& files);

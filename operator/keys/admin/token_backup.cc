@@ -20,7 +20,9 @@ namespace rempart::keys {
 namespace {
 
 constexpr const char* kBackupKind = "RempartKeyBackup";
-constexpr int kBackupVersion = 1;
+// Version 2 is written only where a reader of version 1 would miss keys.
+constexpr int kBackupVersion = 1, kVersionWithStores = 2;
+constexpr std::size_t kMaxBackupStores = 64;
 constexpr std::size_t kMaxBackupJson = 64 * 1024 * 1024;
 constexpr std::size_t kTokenLabelBytes = 32;  // PKCS#11 pads a label with spaces
 constexpr const char* kTokenDescription = "token.object";
@@ -52,7 +54,44 @@ std::optional<KeyInventory> DecodeInventory(const Json& json) {
   return KeyInventory{keys.get<std::set<std::string>>(), destroyed.get<std::set<std::string>>()};
 }
 
+Json EncodeToken(const TokenBackup& token) {
+  Json json = {{"token", token.label}, {"folder", token.folder}, {"sha256", TokenChecksum(token.files)}};
+  Json& files = json["files"] = Json::object();
+  for (const auto& [name, content] : token.files) files[name] = crypto::EncodeBase64(content);
+  return json;
+}
+
+Status DecodeToken(const Json& json, TokenBackup& token) {
+  token.label = MemberText(json, "token");
+  token.folder = MemberText(json, "folder");
+  if (!IsPlainName(token.folder)) return BadBackup("folder is not a plain name");
+  const Json& files = ValueAt(json, {"files"});
+  if (!files.is_object()) return BadBackup("files is not an object");
+  for (const auto& [name, value] : files.items()) {
+    if (!IsPlainName(name)) return BadBackup("files has " + Printable(name, 100) + ", which is not a plain name");
+    auto content = crypto::DecodeBase64(TextOrEmpty(value));
+    if (!value.is_string() || !content) return BadBackup("the file " + name + " is not base64");
+    token.files.emplace(name, *std::move(content));
+  }
+  if (TokenChecksum(token.files) != MemberText(json, "sha256")) return BadBackup("its checksum does not match");
+  if (!HoldsToken(token.files, token.label)) return BadBackup("it does not contain the token that it names");
+  return {};
+}
+
 }  // namespace
+
+std::string TokenLabelIn(const std::string& path) {
+  // The end of SoftHSM's attribute CKA_OS_TOKENLABEL, then its kind and length in 8 bytes each.
+  constexpr std::string_view kBefore("\x80\0\x53\x49\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\x20", 20);
+  for (const char* file : {kTokenDescription, kTokenDescriptionCopy}) {
+    const std::string description = ReadFile(path + "/" + file, kMaxTokenBytes).value_or("");
+    const std::size_t at = description.find(kBefore);
+    if (at == std::string::npos) continue;
+    const std::string label = description.substr(at + kBefore.size(), kTokenLabelBytes);
+    return label.substr(0, label.find_last_not_of(' ') + 1);
+  }
+  return "";
+}
 
 Result<std::vector<std::string>> FindTokenFolders(const std::string& token_folder, const std::string& label) {
   auto names = FolderEntries(token_folder);
@@ -106,25 +145,27 @@ std::string TokenChecksum(const TokenContent& files) {
 }
 
 Result<std::string> EncodeBackup(const TokenBackup& backup) {
-  Json json = {{"kind", kBackupKind},
-               {"version", kBackupVersion},
+  Json json = EncodeToken(backup);
+  json.update({{"kind", kBackupKind},
+               {"version", backup.former.empty() ? kBackupVersion : kVersionWithStores},
                {"region", backup.region},
-               {"token", backup.label},
-               {"created", FormatTime(backup.created)},
-               {"folder", backup.folder},
-               {"sha256", TokenChecksum(backup.files)},
-               {"files", Json::object()}};
+               {"created", FormatTime(backup.created)}});
+  std::size_t files = backup.files.size();
+  for (const TokenBackup& token : backup.former) {
+    json["former"].push_back(EncodeToken(token));
+    files += token.files.size();
+  }
+  if (!backup.endorsements.empty()) json["endorsements"] = backup.endorsements;
   // DecodeBackup limits the entries of all lists together.
   if (const auto& inventory = backup.inventory;
-      inventory && backup.files.size() + inventory->keys.size() + inventory->destroyed.size() <= kMaxTokenFiles) {
+      inventory && files + inventory->keys.size() + inventory->destroyed.size() <= kMaxTokenFiles) {
     json["keys"] = inventory->keys;
     json["destroyed"] = inventory->destroyed;
   }
   if (!backup.missing.empty()) json["missing"] = backup.missing;
-  Json& files = json["files"];
-  for (const auto& [name, content] : backup.files) files[name] = crypto::EncodeBase64(content);
-  auto bytes = zstd::Compress(json.dump(-1, ' ', false, Json::error_handler_t::replace));
-  if (bytes && bytes->size() > kMaxBackupBytes)
+  const std::string text = CompactJson(json);
+  auto bytes = zstd::Compress(text);
+  if (files > kMaxTokenFiles || text.size() > kMaxBackupJson || (bytes && bytes->size() > kMaxBackupBytes))
     return Fail(
         Error::Invalid(fmt::format("the backup is above {} MiB: use a volume snapshot", kMaxBackupBytes >> 20U)));
   return bytes;
@@ -134,32 +175,26 @@ Result<TokenBackup> DecodeBackup(std::string_view bytes) {
   const auto text = zstd::Decompress(bytes, kMaxBackupJson);
   if (!text) return BadBackup(text.error().message);
   // Few bytes of a list such as [0,0,…] take much memory when parsed. A backup has one comma for each member.
-  if (static_cast<std::size_t>(std::ranges::count(*text, ',')) > kMaxTokenFiles + 100)
+  if (static_cast<std::size_t>(std::ranges::count(*text, ',')) > kMaxTokenFiles + 1000)
     return BadBackup("it has too many files");
-  const auto json = ParseJson(*text, {.max_bytes = kMaxBackupJson, .max_depth = 4, .unique_keys = true});
+  const auto json = ParseJson(*text, {.max_bytes = kMaxBackupJson, .max_depth = 5, .unique_keys = true});
   if (!json) return BadBackup(json.error().message);
   if (MemberText(*json, "kind") != kBackupKind) return BadBackup("give a file that `kubectl rempart key backup` wrote");
-  if (ValueAt(*json, {"version"}) != kBackupVersion) return BadBackup("its version is not 1: use a newer Rempart");
+  if (const Json& version = ValueAt(*json, {"version"}); version != kBackupVersion && version != kVersionWithStores)
+    return BadBackup("its version is not 1 or 2: use a newer Rempart");
 
   TokenBackup backup{.region = MemberText(*json, "region"),
-                     .label = MemberText(*json, "token"),
-                     .folder = MemberText(*json, "folder"),
-                     .inventory = DecodeInventory(*json)};
-  for (const Json& text : ValueAt(*json, {"missing"})) backup.missing.push_back(TextOrEmpty(text));
+                     .inventory = DecodeInventory(*json),
+                     .endorsements = MemberText(*json, "endorsements")};
+  for (const Json& key : ValueAt(*json, {"missing"})) backup.missing.push_back(TextOrEmpty(key));
   const auto created = ParseTime(MemberText(*json, "created"));
   if (!created) return BadBackup("created is not a time");
   backup.created = *created;
-  if (!IsPlainName(backup.folder)) return BadBackup("folder is not a plain name");
-  const Json& files = ValueAt(*json, {"files"});
-  if (!files.is_object()) return BadBackup("files is not an object");
-  for (const auto& [name, value] : files.items()) {
-    if (!IsPlainName(name)) return BadBackup("files has " + Printable(name, 100) + ", which is not a plain name");
-    auto content = crypto::DecodeBase64(TextOrEmpty(value));
-    if (!value.is_string() || !content) return BadBackup("the file " + name + " is not base64");
-    backup.files.emplace(name, *std::move(content));
+  if (Status read = DecodeToken(*json, backup); !read) return Fail(std::move(read).error());
+  for (const Json& token : ValueAt(*json, {"former"})) {
+    if (backup.former.size() == kMaxBackupStores) return BadBackup("it has too many former stores");
+    if (Status read = DecodeToken(token, backup.former.emplace_back()); !read) return Fail(std::move(read).error());
   }
-  if (TokenChecksum(backup.files) != MemberText(*json, "sha256")) return BadBackup("its checksum does not match");
-  if (!HoldsToken(backup.files, backup.label)) return BadBackup("it does not contain the token that it names");
   return backup;
 }
 

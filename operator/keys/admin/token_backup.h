@@ -35,11 +35,16 @@ struct TokenBackup {
   TokenContent files;
   std::optional<KeyInventory> inventory;  // absent in older backups, and if the token did not open
   std::vector<std::string> missing;       // describes the keys that the token should have had; see KeysMissingFrom
+  // The tokens of former key stores, with only label, folder and files. The inventory covers them too.
+  std::vector<TokenBackup> former{};
+  std::string endorsements{};  // a JSON list, or ""; see ledger_endorsement.h
   bool operator==(const TokenBackup&) const = default;
 };
 
 // The names of the folders in `token_folder` that hold a token with this label.
 Result<std::vector<std::string>> FindTokenFolders(const std::string& token_folder, const std::string& label);
+// Returns "" if `path` is not the folder of a SoftHSM token.
+std::string TokenLabelIn(const std::string& path);
 // Errors: those of the disk; kInvalid above the limits.
 Result<TokenContent> ReadTokenContent(const std::string& path);
 // Keys, and the service's own objects.

@@ -39,7 +39,13 @@ Status LoginKeys::Load() {
 
 std::string LoginKeys::SealingId() const {
   const std::scoped_lock lock(mutex_);
-  return ids_.empty() ? std::string() : *ids_.begin();
+  return FirstInCurrentStore(ids_);
+}
+
+std::string LoginKeys::FirstInCurrentStore(const std::set<std::string>& ids) const {
+  for (const std::string& id : ids)
+    if (hsm_.PlaceOf(Label(id)).former_store.empty()) return id;
+  return "";
 }
 
 Result<bool> LoginKeys::Has(const std::string& id) {
@@ -98,7 +104,7 @@ Result<std::set<std::string>> LoginKeys::ListOrCreate(bool create) {
   std::set<std::string> ids;
   for (const std::string& label : *labels)
     if (std::string id = label.substr(prefix_.size()); IsLoginKeyId(id)) ids.insert(std::move(id));
-  if (!ids.empty() || !create) return ids;
+  if (!create || !FirstInCurrentStore(ids).empty()) return ids;
 
   const auto random = secret_bytes_(kLoginKeyIdBytes);
   if (!random) return Fail(random.error());

@@ -43,6 +43,7 @@ class LoginKeys {
  private:
   Status Search(std::unique_lock<std::mutex>& lock, bool create);  // unlocks while it calls the HSM
   Result<std::set<std::string>> ListOrCreate(bool create);
+  std::string FirstInCurrentStore(const std::set<std::string>& ids) const;
 
   pkcs11::Token& hsm_;
   const std::string region_, prefix_;

@@ -65,10 +65,8 @@ bool Approves(const api::KeyDestruction& approval, const DestructionRecord& reco
 
 std::vector<std::string> LabelsToDestroy(const KeyChoice& choice) {
   std::vector<std::string> labels;
-  for (const KeyVersionsPtr& stored_key : {choice.versions, choice.replaced}) {
-    if (!stored_key) continue;
-    for (const StoredVersion& version : stored_key->versions) labels.push_back(version.label);
-  }
+  for (const KeyVersionsPtr& stored_key : choice.All())
+    std::ranges::move(stored_key->Labels(), std::back_inserter(labels));
   std::ranges::sort(labels);
   return labels;
 }

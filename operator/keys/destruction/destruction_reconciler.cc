@@ -228,9 +228,8 @@ DestructionPlan DestructionReconciler::Plan(const kube::ObjectKey& name, Destruc
     const bool concerned = observed.IsOwnRegion() && observed.key->IsDisabled();
     if (auto choice = concerned ? deps_.resolve(observed.key) : KeyChoice()) observed.choice = *std::move(choice);
     observed.held.clear();
-    for (const KeyVersionsPtr& stored_key : deps_.ring.KeysNamed(name)) {
-      for (const StoredVersion& version : stored_key->versions) observed.held.push_back(version.label);
-    }
+    for (const KeyVersionsPtr& stored_key : deps_.ring.KeysNamed(name))
+      std::ranges::move(stored_key->Labels(), std::back_inserter(observed.held));
     std::ranges::sort(observed.held);
     observed.signer = ledger_->key_id;
   }

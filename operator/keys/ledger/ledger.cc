@@ -263,6 +263,7 @@ class GroupLedger final : public Ledger {
         .event = kCheckpointEvent,
         .members = CheckpointMembers(checkpoint.head, std::move(statement), *std::move(signature), options_.key_id),
         .about = checkpoint.head.number};
+    if (!options_.endorsements.empty()) record.members += R"(,"endorsements":)" + options_.endorsements;
     if (auto written = Write(nullptr, &record); !written) return written;
     if (!record.written)
       return Fail(Error::Transient("too many records were written while the checkpoint was being signed"));

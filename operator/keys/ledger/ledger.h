@@ -59,6 +59,7 @@ struct LedgerOptions {
   std::vector<int> replicas;                            // all of the region, ascending
   // Written by Open before anything is signed, with `unsigned_records` and `replicas` filled in.
   std::optional<LedgerEntry> start;
+  std::string endorsements{};  // a JSON list for each checkpoint, or ""; see ledger_endorsement.h
 };
 
 struct LedgerHead {

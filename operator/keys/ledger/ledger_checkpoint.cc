@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/keys/ledger/ledger_endorsement.h"
 #include "operator/keys/ledger/ledger_line.h"
 #include "operator/perimeter/qualification/attestation.h"
 #include "src/base/json.h"
@@ -79,7 +80,8 @@ Result<SignedCheckpoint> VerifyCheckpoint(std::string_view line, std::span<const
   const auto envelope = crypto::DecodeDsse(record->at("envelope").dump(), kMaxLedgerLine);
   if (!envelope) return Fail(Error(envelope.error()).While("is a checkpoint whose envelope cannot be read"));
   // Verify the signature before parsing the payload.
-  const auto signers = crypto::SignersOf(*envelope, keys);
+  const std::vector<crypto::PublicKey> trusted = WithEndorsedKeys(keys, ValueAt(*record, {"endorsements"}));
+  const auto signers = crypto::SignersOf(*envelope, trusted);
   if (signers.empty()) {
     return Fail(Error::Denied(fmt::format(
         "is a checkpoint that {} did not sign; it says that key {} did", keys.size() == 1 ? "the key" : "these keys",
@@ -93,7 +95,8 @@ Result<SignedCheckpoint> VerifyCheckpoint(std::string_view line, std::span<const
     return Fail(
         Error::Invalid(fmt::format("is a checkpoint whose signature is for record {}", ToText(checkpoint->head))));
   }
-  return SignedCheckpoint{*std::move(checkpoint), keys[signers.front()].id()};
+  return SignedCheckpoint{
+      *std::move(checkpoint), trusted[signers.front()].id(), {trusted.begin() + std::ssize(keys), trusted.end()}};
 }
 
 }  // namespace rempart::keys

@@ -34,10 +34,11 @@ std::string CheckpointMembers(const LedgerHead& head, std::string statement, std
 
 struct SignedCheckpoint {
   Checkpoint checkpoint;
-  std::string key_id;  // of the key that signed
+  std::string key_id;                         // of the key that signed
+  std::vector<crypto::PublicKey> endorsed{};  // by the given keys, according to this record
 };
 // Verifies a checkpoint's line. Errors: kInvalid (malformed, or it signs another record than the line names), kDenied
-// (none of the keys signed it). Messages are written to follow "record 17 ".
+// (neither one of the keys signed it, nor one that they endorse). Messages are written to follow "record 17 ".
 Result<SignedCheckpoint> VerifyCheckpoint(std::string_view line, std::span<const crypto::PublicKey> keys);
 
 }  // namespace rempart::keys

@@ -146,6 +146,8 @@ Result<Region> DecodeRegion(kube::View object) {
     // A name that is not a string matches no key.
     region->returning.push_back({KnownText(entry["namespace"]), KnownText(entry["name"]), *until, use == "FormerKey",
                                  KnownText(entry["keyUID"])});
+    entry["otherKeyUIDs"].ForEachElement(
+        [&](kube::View uid) { region->returning.back().other_key_uids.push_back(KnownText(uid)); });
   });
   region->returning.shrink_to_fit();
   return region;

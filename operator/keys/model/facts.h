@@ -79,6 +79,7 @@ struct Returning {
   WallTime created_until{};
   bool former = false;  // FormerKey; otherwise NewKey
   std::string key_uid;  // keyUID; "" if it is not given
+  std::vector<std::string> other_key_uids{};
 };
 
 // An entry of spec.tenantKeys.rateLimits.

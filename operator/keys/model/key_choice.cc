@@ -1,6 +1,7 @@
 #include "operator/keys/model/key_choice.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace rempart::keys {
 namespace {
@@ -37,6 +38,12 @@ KeyChoice ApplyDecision(const api::TenantKey& key, const std::vector<KeyVersions
   const bool uses_former =
       !(own && status.IsAbout(*own)) &&
       std::ranges::any_of(stored_keys, [&](const KeyVersionsPtr& stored_key) { return status.IsAbout(*stored_key); });
+  if (decision == nullptr && (!own || uses_former)) {
+    for (const KeyVersionsPtr& stored_key : stored_keys | std::views::reverse) {
+      if (stored_key->granted_to.contains(key.meta.uid) && (!uses_former || status.IsAbout(*stored_key)))
+        return {Answer::kHas, stored_key};
+    }
+  }
   // Without its entry, a corrected TenantKey must not revert to the mistaken key.
   if (decision == nullptr && uses_former) return {Answer::kWaits, nullptr};
   // An entry for many keys, as after a restore, takes no key away from a TenantKey that uses its own.
@@ -44,14 +51,29 @@ KeyChoice ApplyDecision(const api::TenantKey& key, const std::vector<KeyVersions
     // Nor does it guess among several: the newest may be a mistake that was corrected.
     if (!by_name && !uses_former && decision->key_uid.empty() && stored_keys.size() > 1)
       return {Answer::kWaits, nullptr};
-    if (KeyVersionsPtr former = FindFormer(key, stored_keys, *decision, status)) return {Answer::kHas, former, own};
+    if (KeyVersionsPtr former = FindFormer(key, stored_keys, *decision, status)) return {Answer::kHas, former};
     if (!own || (!decision->key_uid.empty() && decision->key_uid != own->id)) return {Answer::kFormerMissing, nullptr};
   }
   if (own) return {Answer::kHas, own};
   return {decision != nullptr || stored_keys.empty() ? Answer::kCreates : Answer::kWaits, nullptr};
 }
 
+// An entry with the TenantKey's name says which keys it has. Without one, it keeps those that it was given.
+bool AlsoUses(const api::TenantKey& key, const KeyVersions& stored_key, const Returning* decision) {
+  if (stored_key.id == key.meta.uid) return true;
+  if (decision != nullptr && !decision->former) return false;
+  if (decision == nullptr || decision->ns.empty() || decision->name.empty())
+    return stored_key.granted_to.contains(key.meta.uid);
+  return std::ranges::find(decision->other_key_uids, stored_key.id) != decision->other_key_uids.end();
+}
+
 }  // namespace
+
+std::vector<KeyVersionsPtr> KeyChoice::All() const {
+  std::vector<KeyVersionsPtr> all = others;
+  if (versions) all.insert(all.begin(), versions);
+  return all;
+}
 
 KeyChoice ChooseKeyVersions(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
                             const Region* region, const KeyStatus& status) {
@@ -59,11 +81,19 @@ KeyChoice ChooseKeyVersions(const api::TenantKey& key, const std::vector<KeyVers
       std::ranges::none_of(stored_keys, [&](const KeyVersionsPtr& stored_key) { return status.IsAbout(*stored_key); }))
     return {KeyChoice::Answer::kMissing, nullptr};
   KeyChoice choice = ApplyDecision(key, stored_keys, region, status);
-  if (choice.versions && choice.versions->destroyed) choice.answer = KeyChoice::Answer::kDestroyed;
+  if (!choice.versions) return choice;
+  if (choice.versions->destroyed) choice.answer = KeyChoice::Answer::kDestroyed;
   // A destroyed key must not decrypt beside a live one, and a live one must not be destroyed with it.
-  if (choice.replaced && choice.replaced->destroyed != choice.versions->destroyed) choice.replaced = nullptr;
+  for (const KeyVersionsPtr& other : stored_keys) {
+    if (other != choice.versions && other->destroyed == choice.versions->destroyed &&
+        AlsoUses(key, *other, FindDecision(key, region)))
+      choice.others.push_back(other);
+  }
+  // Another key with the latest version's number does not stand in for it.
+  const bool has_latest =
+      status.versions.empty() || choice.versions->Has(status.versions.back().version, status.versions.back().created);
   choice.behind =
-      choice.versions && status.IsAbout(*choice.versions) && choice.versions->latest().version < status.latest;
+      status.IsAbout(*choice.versions) && (choice.versions->latest().version < status.latest || !has_latest);
   return choice;
 }
 

@@ -22,10 +22,13 @@ struct KeyChoice {
   };
   Answer answer = Answer::kCreates;
   KeyVersionsPtr versions;  // for kHas and kDestroyed
-  // The TenantKey's own key, after an admin corrected NewKey to FormerKey. It still decrypts and verifies.
-  KeyVersionsPtr replaced{};
+  // Keys that only decrypt and verify: the TenantKey's own after an admin corrected NewKey to FormerKey, and those of
+  // otherKeyUIDs.
+  std::vector<KeyVersionsPtr> others{};
   // The status names later versions of this key than the HSM has. The HSM's versions work; none is created.
   bool behind = false;
+
+  std::vector<KeyVersionsPtr> All() const;  // `versions`, then `others`
 };
 
 // `stored_keys`: the HSM's keys of its name, the oldest first. `region`: the key service's own, or null.

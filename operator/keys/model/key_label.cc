@@ -56,7 +56,9 @@ std::string KeyIdOf(const kube::ObjectKey& name, std::string_view key_uid) {
 
 std::string LabelPrefix(const std::string& region) { return fmt::format("{}/{}/", kOurs, region); }
 
-std::string LedgerKeyLabel(const std::string& region) { return fmt::format("{}-ledger/{}", kOurs, region); }
+std::string LedgerKeyLabel(const std::string& region, int replica) {
+  return fmt::format("{}-ledger/{}{}", kOurs, region, replica == 0 ? "" : fmt::format("/{}", replica));
+}
 
 std::string Bound(std::string_view label, std::string_view context, std::string_view associated) {
   std::string bound;

@@ -29,8 +29,8 @@ std::optional<KeyLabel> ReadKeyLabel(std::string_view text);  // nothing if it i
 std::string KeyIdOf(std::string_view text);
 std::string KeyIdOf(const kube::ObjectKey& name, std::string_view key_uid);
 std::string LabelPrefix(const std::string& region);  // shared by the region's tenant keys
-// Returns the label of the key that signs the region's ledger.
-std::string LedgerKeyLabel(const std::string& region);
+// Returns the label of the key that signs a replica's ledger.
+std::string LedgerKeyLabel(const std::string& region, int replica = 0);
 
 // Returns GCM's additional authenticated data: the key's label, and the client's context and associated data. Each part
 // has its length in front (a netstring), so that no two triples give one text.

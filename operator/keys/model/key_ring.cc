@@ -16,6 +16,16 @@ constexpr std::chrono::seconds kBetweenReconnects{1};
 constexpr std::chrono::minutes kNewVersion{10};
 constexpr std::chrono::seconds kBetweenReconnectsForOld{10};
 
+void InsertVersion(KeyVersions& stored_key, StoredVersion version) {
+  const auto place = std::ranges::lower_bound(stored_key.versions, version.version, {}, &StoredVersion::version);
+  if (place == stored_key.versions.end() || place->version != version.version) {
+    stored_key.versions.insert(place, std::move(version));
+    return;
+  }
+  if (version.created > place->created) std::swap(version, *place);
+  stored_key.duplicates.push_back(std::move(version));
+}
+
 }  // namespace
 
 const StoredVersion* KeyVersions::Find(std::int64_t version) const {
@@ -24,17 +34,42 @@ const StoredVersion* KeyVersions::Find(std::int64_t version) const {
   return found == versions.end() || found->version != version ? nullptr : &*found;
 }
 
+std::vector<const StoredVersion*> KeyVersions::FindAll(std::int64_t version) const {
+  std::vector<const StoredVersion*> all;
+  if (const StoredVersion* newest = Find(version)) all.push_back(newest);
+  for (const StoredVersion& one : duplicates)
+    if (one.version == version) all.push_back(&one);
+  return all;
+}
+
+bool KeyVersions::Has(std::int64_t version, WallTime created) const {
+  return std::ranges::any_of(FindAll(version), [&](const StoredVersion* one) { return one->created == created; });
+}
+
+std::vector<std::string> KeyVersions::Labels() const {
+  std::vector<std::string> labels;
+  for (const auto* list : {&versions, &duplicates})
+    for (const StoredVersion& one : *list) labels.push_back(one.label);
+  return labels;
+}
+
 KeyRing::KeyRing(pkcs11::Token& token, std::string region, Clock& clock, Listener listener)
     : token_(token), region_(std::move(region)), clock_(clock), listener_(std::move(listener)) {}
 
 Status KeyRing::Load() {
   const auto labels = token_.List(LabelPrefix(region_));
-  if (!labels) return Fail(labels.error());
+  const auto markers = labels ? token_.List(GrantPrefix()) : labels;
+  if (!markers) return Fail(markers.error());
+  const std::set grants(markers->begin(), markers->end());
   std::vector<std::string> added, unlisted;
   {
     const std::scoped_lock lock(mutex_);
     std::ranges::set_difference(*labels, labels_, std::back_inserter(added));
     std::ranges::set_difference(labels_, *labels, std::back_inserter(unlisted));
+    if (std::exchange(grants_, grants) != grants) {
+      for (auto& [name, stored_keys] : stored_keys_)
+        for (KeyVersionsPtr& stored_key : stored_keys) ApplyGrants(stored_key);
+    }
   }
   for (const std::string& text : added) {
     const auto label = ReadKeyLabel(text);
@@ -81,21 +116,50 @@ KeyUsage KeyRing::UsageOf(const std::string& ns) const {
   return usage;
 }
 
+void KeyRing::ApplyGrants(KeyVersionsPtr& stored_key) const {
+  const std::string prefix = GrantPrefix() + stored_key->id + "/";
+  std::set<std::string> uids;
+  for (auto at = grants_.lower_bound(prefix); at != grants_.end() && at->starts_with(prefix); ++at)
+    uids.insert(at->substr(prefix.size()));
+  if (uids == stored_key->granted_to) return;
+  auto changed = std::make_shared<KeyVersions>(*stored_key);
+  changed->granted_to = std::move(uids);
+  stored_key = std::move(changed);
+}
+
+Status KeyRing::Grant(const kube::ObjectKey& name, const std::string& uid, const std::vector<KeyVersionsPtr>& used) {
+  for (const KeyVersionsPtr& stored_key : KeysNamed(name)) {
+    const bool wanted =
+        stored_key->id != uid && std::ranges::find(used, stored_key->id, &KeyVersions::id) != used.end();
+    const std::string label = GrantPrefix() + stored_key->id + "/" + uid;
+    const bool stored = stored_key->granted_to.contains(uid);
+    // A former store may be removed, so the current one needs the marker too.
+    if (wanted ? stored && token_.PlaceOf(label).former_store.empty() : !stored) continue;
+    Status changed = wanted ? token_.Make(label, pkcs11::KeyType::kAes256) : token_.Destroy(label);
+    if (!changed && changed.error().kind != (wanted ? ErrorKind::kConflict : ErrorKind::kNotFound)) return changed;
+    const std::scoped_lock lock(mutex_);
+    grants_.erase(label);
+    if (wanted) grants_.insert(label);
+    for (KeyVersionsPtr& one : stored_keys_[name]) ApplyGrants(one);
+  }
+  return {};
+}
+
 bool KeyRing::Put(const KeyLabel& label, const std::string& text) {
+  pkcs11::KeyPlace place = token_.PlaceOf(text);
   const std::scoped_lock lock(mutex_);
   if (!labels_.insert(text).second) return false;
   std::vector<KeyVersionsPtr>& stored_keys = stored_keys_[{label.ns, label.name}];
   const auto found = std::ranges::find(stored_keys, label.key_uid, &KeyVersions::id);
   KeyVersions stored_key = found != stored_keys.end() ? **found : KeyVersions{label.key_uid, label.algorithm, {}};
-  const auto place = std::ranges::lower_bound(stored_key.versions, label.version, {}, &StoredVersion::version);
-  if (stored_key.algorithm != label.algorithm ||
-      (place != stored_key.versions.end() && place->version == label.version)) {
-    log::Error("the HSM has two keys for one version; using the first", {{"label", text}});
+  if (stored_key.algorithm != label.algorithm) {
+    log::Error("the HSM has one key with two algorithms; using the first", {{"label", text}});
     return false;
   }
-  stored_key.versions.insert(place, {label.version, label.created, text});
+  InsertVersion(stored_key, {label.version, label.created, text, std::move(place)});
   stored_key.destroyed = destroyed_.contains(KeyIdOf({label.ns, label.name}, label.key_uid));
   auto put = std::make_shared<const KeyVersions>(std::move(stored_key));
+  ApplyGrants(put);
   if (found != stored_keys.end()) {
     *found = std::move(put);
   } else {
@@ -145,8 +209,9 @@ bool KeyRing::Forget(const std::string& text) {
   const auto found = std::ranges::find(stored_keys, label->key_uid, &KeyVersions::id);
   if (found == stored_keys.end()) return false;
   KeyVersions stored_key = **found;
-  if (std::erase_if(stored_key.versions, [&](const StoredVersion& one) { return one.label == text; }) == 0)
-    return false;
+  const auto is_it = [&](const StoredVersion& one) { return one.label == text; };
+  if (std::erase_if(stored_key.versions, is_it) + std::erase_if(stored_key.duplicates, is_it) == 0) return false;
+  for (StoredVersion& one : std::exchange(stored_key.duplicates, {})) InsertVersion(stored_key, std::move(one));
   if (stored_key.versions.empty()) {
     stored_keys.erase(found);
   } else {

@@ -26,6 +26,7 @@ struct StoredVersion {
   std::int64_t version = 1;
   WallTime created{};
   std::string label;  // in the HSM
+  pkcs11::KeyPlace place{};
 };
 
 // All versions of one key, the latest last. Never empty.
@@ -34,8 +35,15 @@ struct KeyVersions {
   api::KeyAlgorithm algorithm = api::KeyAlgorithm::kAes256Gcm;
   std::vector<StoredVersion> versions;
   bool destroyed = false;  // on purpose: a backup has brought it back, and it must not be used
+  // Older keys that have the number of one of `versions`, because a rotation followed the restore of an old backup.
+  // They only decrypt and verify.
+  std::vector<StoredVersion> duplicates{};
+  std::set<std::string> granted_to{};  // uids of the other TenantKeys that an admin gave this key
   const StoredVersion& latest() const { return versions.back(); }
-  const StoredVersion* Find(std::int64_t version) const;  // 0: the latest; null where there is none
+  const StoredVersion* Find(std::int64_t version) const;                  // 0: the latest; null where there is none
+  std::vector<const StoredVersion*> FindAll(std::int64_t version) const;  // with its duplicates
+  bool Has(std::int64_t version, WallTime created) const;
+  std::vector<std::string> Labels() const;
 };
 using KeyVersionsPtr = std::shared_ptr<const KeyVersions>;
 
@@ -77,13 +85,19 @@ class KeyRing {
   void MarkDestroyed(const kube::ObjectKey& name, const std::string& key_uid);
   bool IsDestroyed(const kube::ObjectKey& name, const std::string& key_uid) const;
 
+  // Stores in the HSM that the TenantKey `uid` uses exactly these keys of its name, so that it keeps them when the
+  // admin's entry is removed from the region. A status could not prove that: some tenants can write it.
+  Status Grant(const kube::ObjectKey& name, const std::string& uid, const std::vector<KeyVersionsPtr>& used);
+
   // Returns the public key of one version. It is read from the HSM once.
   Result<std::shared_ptr<const crypto::PublicKey>> PublicKeyOf(const std::string& label);
   // PEM by label, of the newest `count` versions, as far as the HSM gives them. None for a symmetric key.
   std::map<std::string, std::string> PublicKeysOf(const KeyVersions& stored_key, std::size_t count);
 
  private:
-  bool Put(const KeyLabel& label, const std::string& text);  // whether it is new
+  bool Put(const KeyLabel& label, const std::string& text);                     // whether it is new
+  std::string GrantPrefix() const { return "rempart-grant/" + region_ + "/"; }  // then KEYUID/TENANTKEYUID
+  void ApplyGrants(KeyVersionsPtr& stored_key) const;                           // with mutex_ held
 
   pkcs11::Token& token_;
   const std::string region_;
@@ -95,6 +109,7 @@ class KeyRing {
   std::unordered_map<kube::ObjectKey, std::vector<KeyVersionsPtr>, kube::ObjectKeyHash> stored_keys_;
   std::set<std::string> labels_;     // also those that name no version, or one that another key has
   std::set<std::string> destroyed_;  // see KeyIdOf
+  std::set<std::string> grants_;     // labels
   std::unordered_map<std::string, std::shared_ptr<const crypto::PublicKey>> public_keys_;  // by label
   std::mutex reconnect_mutex_;                                                             // taken before mutex_
   std::optional<MonoTime> reconnected_;  // guarded by reconnect_mutex_

@@ -10,10 +10,8 @@ namespace rempart::keys {
 
 bool KeyStatus::IsAbout(const KeyVersions& stored_key) const {
   if (latest == 0 || (!key_uid.empty() && key_uid != stored_key.id)) return false;
-  return versions.empty() || std::ranges::any_of(versions, [&](const Version& one) {
-           const StoredVersion* stored = stored_key.Find(one.version);
-           return stored != nullptr && stored->created == one.created;
-         });
+  return versions.empty() ||
+         std::ranges::any_of(versions, [&](const Version& one) { return stored_key.Has(one.version, one.created); });
 }
 
 KeyStatus ReadKeyStatus(const api::TenantKey& key, const std::string& region) {

@@ -18,14 +18,13 @@
 #include "operator/keys/auth/cluster_facts.h"
 #include "operator/keys/auth/revocations.h"
 #include "operator/keys/destruction/destruction_controller.h"
-#include "operator/keys/hsm/hsm.h"
 #include "operator/keys/key_inventory.h"
 #include "operator/keys/key_reconciler.h"
 #include "operator/keys/key_service.h"
 #include "operator/keys/vault/vault_api.h"
 #include "operator/main/heartbeat/heartbeat_writer.h"
-#include "operator/main/keys/backup_check.h"
 #include "operator/main/keys/certificate_expiry.h"
+#include "operator/main/keys/service_stores.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
 #include "src/crypto/tokens.h"
@@ -46,6 +45,7 @@ constexpr Duration kMaintainEvery = std::chrono::seconds(2);  // between HSM pro
 constexpr Duration kRefresh = std::chrono::minutes(1);        // of the HSM's keys, and of uses in statuses
 constexpr std::chrono::milliseconds kAfterHsm{250};           // a request gets the HSM's deadline and this
 constexpr std::chrono::milliseconds kLoginTime{4'000};
+constexpr Duration kWhileStarting = std::chrono::milliseconds(250);  // a new replica waits for its watches
 constexpr int kWorkers = 4;
 constexpr Duration kStuck = std::chrono::minutes(5);  // exit if the HSM's module hangs for this long
 // The budget for request bodies in flight, which fits one of the largest. Each takes nine times its size while it is
@@ -66,7 +66,7 @@ class KeysApp {
         archiver_(archiver),
         metrics_(metrics),
         facts_(region_, clock),
-        hsm_(options.hsm, options.pin_file, options.state_dir + "/refused-pin", pkcs11::OpenToken, clock),
+        stores_(options, clock),
         ring_(hsm_, region_, clock,
               [this](const keys::KeyLabel& label, bool present) { NoteVersion(label, present ? "" : "key-missing"); }),
         resolver_(facts_, ring_, api_, region_),
@@ -74,7 +74,7 @@ class KeysApp {
             {resolver_, ring_, hsm_, api_, clock, random, region_, [this] { return HasOtherReplicas(); },
              [this](const keys::KeyLabel& label, bool abandoned) { NoteVersion(label, abandoned ? "key-made" : ""); },
              [this] { return facts_.OwnRegion(); }}),
-        inventory_{facts_, ring_, clock, region_, options.state_dir, HasEmbeddedHsm()},
+        inventory_{facts_, ring_, clock, region_, options.state_dir, stores_.embedded()},
         journal_(options.state_dir + "/tenant-keys", region_),
         revocations_(options.replica ? keys::MakeConfigMapRevocations(api_, cluster.ns, region_, clock, random, metrics)
                                      : keys::MakeFileRevocations(options.state_dir, clock)),
@@ -89,16 +89,21 @@ class KeysApp {
                   // Another replica may have started since the last refresh.
                   .may_have_replicas = options.replica.has_value(),
                   .low_on_space = [this] { return archiver_.low_on_space(); },
-                  .knows_destructions = [this] { return destructions_.CheckSynced(); }}),
+                  .knows_destructions = [this] { return destructions_.CheckSynced(); },
+                  .has_all_stores = [this] { return hsm_.CheckComplete(); },
+                  .may_serve = [this] { return stores_.MayServe(); }}),
         reconciler_({facts_, ring_, resolver_, creator_, journal_, uses_, api_, events_, clock, options.rules, replica_,
                      [this](const keys::LedgerEntry& entry) { (void)service_.RecordEvent(entry); },
                      [this](const kube::ObjectKey& key) { wake_->Now(key); }}),
         destructions_({facts_, api_, hsm_, ring_, clock, random,
-                       [this](const api::TenantKeyPtr& key) { return resolver_.Resolve(key); },
+                       [this](const api::TenantKeyPtr& key) { return ResolveInAllStores(key); },
                        [this] { return HasOtherReplicas(); }, region_, options.state_dir, options.hsm.label, replica_},
                       metrics) {
-    wake_ = runner_.AddController(
-        {"tenantkey", [this](kube::ReconcileContext& context) { return reconciler_.Reconcile(context); }});
+    wake_ = runner_.AddController({"tenantkey", [this](kube::ReconcileContext& context) {
+                                     // A replica that has not seen the right token must not report keys as missing.
+                                     return stores_.MayServe() ? reconciler_.Reconcile(context)
+                                                               : kube::Outcome::Requeue(kRefresh);
+                                   }});
     for (const kube::ObjectKey& key : journal_.Names()) wake_->Now(key);  // it may have been deleted meanwhile
     metrics.OnCollect([this] { ExportMetrics(); });
     facts_.pods.AddListener([this](const keys::PodPtr& before, const keys::PodPtr& after) {
@@ -152,38 +157,45 @@ class KeysApp {
     return 1;
   }
 
-  bool HasEmbeddedHsm() const { return IsSoftHsm(options_.hsm.module); }
+  // A destruction waits while this replica cannot see every copy of the key.
+  Result<keys::KeyChoice> ResolveInAllStores(const api::TenantKeyPtr& key) {
+    Status complete = stores_.MayServe();
+    if (complete) complete = hsm_.CheckComplete();
+    return complete ? resolver_.Resolve(key) : Fail(complete.error());
+  }
+
+  Status CheckToken() {
+    return stores_.CheckToken([this]() -> Result<std::vector<keys::NeededVersions>> {
+      if (facts_.keys.synced() && facts_.namespaces.synced()) return inventory_.Needed();
+      return Fail(Error::Transient("the TenantKeys are not listed yet"));
+    });
+  }
 
   keys::AdminApi MakeAdminApi() {
-    const auto has_tenant_keys = [this]() -> Result<bool> {
-      if (!ring_.loaded()) return Fail(Error::Transient("the HSM's keys are not listed yet"));
-      return !ring_.empty();
-    };
     const auto namespace_created = [this](const std::string& name) {
       const auto ns = facts_.namespaces.Get({"", name});
       return ns ? std::optional(ns->meta.created) : std::nullopt;
     };
-    return {{.api = api_,
-             .clock = clock_,
-             .record = [this](keys::LedgerEntry entry) { return service_.AppendOrCount(std::move(entry)); },
-             .while_unchanged = [this](const std::function<void()>& read) { hsm_.WhileUnchanged(read); },
-             .has_tenant_keys = has_tenant_keys,
-             .expected_keys = [this] { return inventory_.Expected(); },
-             .open_backup = [this](const keys::TokenBackup& backup) { return OpenBackupCopy(backup, options_); },
-             .namespace_created = namespace_created,
-             .replicas =
-                 [this] {
-                   // They are not known while the ledger is refused, as after a restore of the HSM.
-                   std::vector<int> known = Replicas();
-                   return known.empty() ? ListReplicas(hsm_, region_).value_or(known) : known;
-                 },
-             .restart = [this] { serving_.request_stop(); }},
+    keys::AdminDeps deps{.api = api_,
+                         .clock = clock_,
+                         .record = [this](keys::LedgerEntry entry) { return service_.AppendOrCount(std::move(entry)); },
+                         .expected_keys = [this] { return inventory_.Expected(); },
+                         .namespace_created = namespace_created,
+                         .replicas =
+                             [this] {
+                               // They are not known while the ledger is refused, as after a restore of the HSM.
+                               std::vector<int> known = Replicas();
+                               return known.empty() ? ListReplicas(hsm_, region_).value_or(known) : known;
+                             },
+                         .restart = [this] { serving_.request_stop(); }};
+    stores_.Provide(deps);
+    return {std::move(deps),
             {.region = region_,
              .audience = options_.audience,
              .state_dir = options_.state_dir,
              .token_label = options_.hsm.label,
              .token_folder = pkcs11::TokenFiles().folder(),
-             .embedded_hsm = HasEmbeddedHsm(),
+             .embedded_hsm = stores_.embedded() && !pkcs11::TokenFiles().folder().empty(),
              .replica = replica_}};
   }
 
@@ -249,7 +261,8 @@ class KeysApp {
 
   // Runs until stopped. Returns false if the process must restart.
   bool Maintain(const std::stop_token& stop) {
-    MonoTime refreshed = clock_.Mono();
+    const MonoTime begun = clock_.Mono();
+    MonoTime refreshed = begun;
     do {
       if (const Duration stuck = hsm_.Stuck(); stuck > kStuck) {
         log::Error("all calls to the HSM hang; exiting to reconnect", {{"for", FormatDuration(stuck)}});
@@ -259,12 +272,15 @@ class KeysApp {
         log::Error("etcd was restored from a backup; exiting to reload access data");
         return false;
       }
-      if (hsm_.Keep()) Open();
+      const bool was_complete = hsm_.CheckComplete().has_value(), was_open = ring_.loaded();
+      if (stores_.Keep()) Open();
       Tick(false);
-      if (clock_.Mono() - refreshed < kRefresh) continue;
+      const bool stores_changed = was_open && hsm_.CheckComplete().has_value() != was_complete;
+      if (!stores_changed && clock_.Mono() - refreshed < kRefresh) continue;
       refreshed = clock_.Mono();
       Refresh();
-    } while (clock_.SleepFor(kMaintainEvery, stop));
+    } while (clock_.SleepFor(
+        !ring_.loaded() && clock_.Mono() - begun < kMaintainEvery ? kWhileStarting : kMaintainEvery, stop));
     return true;
   }
 
@@ -276,6 +292,12 @@ class KeysApp {
 
   // Runs the one-time setup that needs the HSM.
   void Open() {
+    if (!ring_.loaded() || !stores_.MayServe()) {
+      if (const Status right = CheckToken(); !right) {
+        if (facts_.keys.synced()) Say("cannot use the HSM token yet", right.error());
+        return;
+      }
+    }
     // The service's own keys come first: once the ring is loaded, tenants' keys can fill the HSM.
     const Status logins = sessions_.loaded() ? Status() : sessions_.Load();
     if (logins && !ledger_) OpenLedger();
@@ -285,14 +307,15 @@ class KeysApp {
     }
     if (!logins) return Say("cannot load the login key yet", logins.error());
     if (!ledger_ || certifies_) return;
-    auto signing = WithSigningKey(*ledger_, region_, replica_, hsm_);
+    auto signing = WithSigningKey(*ledger_, region_, replica_, stores_.current());
     if (!signing) return Say("cannot read the ledger's key yet", signing.error());
     destructions_.Open(*std::move(signing));
     certifies_ = true;
   }
 
   void OpenLedger() {
-    auto ledger = OpenServiceLedger(options_.ledger, options_.state_dir, region_, replica_, hsm_, clock_, metrics_);
+    auto ledger = OpenServiceLedger(options_.ledger, options_.state_dir, region_, replica_, stores_.current(), clock_,
+                                    metrics_, hsm_.Former());
     if (!ledger) {
       service_.NoteClosed(ledger.error());
       return Say("cannot open the ledger yet", ledger.error());
@@ -301,6 +324,7 @@ class KeysApp {
     said_.clear();
     (void)RefreshReplicas();
     service_.Open(*ledger_);
+    if (stores_.pin_changed()) (void)service_.RecordEvent({.event = "pin-changed", .region = region_});
     archiving_ = std::jthread([this](const std::stop_token& token) { archiver_.Run(*ledger_, token); });
   }
 
@@ -311,7 +335,8 @@ class KeysApp {
     revocations_->Sweep(
         [this](const kube::ObjectKey& pod, const std::string& uid) { return facts_.PodMayExist(pod, uid); });
     if (!ring_.loaded()) return;
-    Status listed = ring_.Load();
+    Status listed = replica_ > 0 ? CheckToken() : Status();
+    if (listed) listed = ring_.Load();
     if (listed) listed = sessions_.Load();
     if (listed && ledger_ && options_.replica) listed = RefreshReplicas();
     if (!listed) Say("cannot list the HSM's keys", listed.error());
@@ -365,7 +390,8 @@ class KeysApp {
   Metrics& metrics_;
   std::stop_source serving_;
   keys::ClusterFacts facts_;
-  keys::Hsm hsm_;
+  ServiceStores stores_;
+  keys::KeyStores& hsm_ = stores_.all();
   keys::KeyRing ring_;
   keys::KeyResolver resolver_;
   keys::VersionCreator creator_;
@@ -397,7 +423,6 @@ std::optional<int> RunKeysOnce(const KeysOptions& options, Clock& clock, Random&
   Metrics metrics;
   const auto cluster = ConnectToCluster("rempart-keys", options.kubeconfig, options.context, clock, random, metrics);
   if (!cluster) return fail("cannot create the Kubernetes client", cluster.error());
-  RemoveBackupCopy(options.state_dir);
   if (const Status restored = keys::ApplyStagedRestore(options.state_dir, pkcs11::TokenFiles().folder()); !restored)
     return fail("cannot restore the backup", restored.error());
   const auto archiver = MakeArchiver(options.archive, options.state_dir, options.rules.region,
@@ -413,7 +438,7 @@ int RunKeys(const KeysOptions& options, Clock& clock, Random& random, std::stop_
   http::RaiseDescriptorLimit();
   for (;;) {
     if (const auto code = RunKeysOnce(options, clock, random, stop)) return *code;
-    log::Info("restarting for `kubectl rempart key restore`");
+    log::Info("restarting, because an admin changed the key stores");
   }
 }
 

@@ -25,6 +25,8 @@ The key service: creates and uses keys inside an HSM, for pods on the nodes of o
                  Replace a damaged or missing segment of the ledger; see rempart-keys restore-segment --help
   check-hsm      Try an HSM before you install Rempart on it; see rempart-keys check-hsm --help
 
+To change SoftHSM's PIN or to move to another HSM, see --former-pin-file and --former-hsm of serve and kms.
+
 Options:
   -h,--help    this text
   --version    version and commit
@@ -100,6 +102,8 @@ std::optional<int> ParseOrdinal(std::string_view text) {
 
 }  // namespace
 
+const std::map<std::string, pkcs11::IvSource>& IvSources() { return kIvSources; }
+
 bool IsSoftHsm(const std::string& module) {
   return std::string_view(module).substr(module.rfind('/') + 1).starts_with("libsofthsm");
 }
@@ -159,6 +163,7 @@ Parsed<KeysOptions> ParseKeysOptions(int argc, const char* const* argv) {
   PrepareCommandLine(app);
   AddServing(app, options);
   AddHsmFlags(app, options.hsm, options.pin_file, deadline);
+  AddFormerFlags(app, options.former);
   AddReplica(app, options, replica, delay);
   AddLedgerFlags(app, options.ledger);
   AddArchiveFlags(app, options.archive);

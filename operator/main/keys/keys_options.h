@@ -7,6 +7,7 @@
 
 #include "operator/keys/auth/access.h"
 #include "operator/main/keys/archive_setup.h"
+#include "operator/main/keys/former_stores.h"
 #include "operator/main/keys/ledger_setup.h"
 #include "src/daemon/command_line.h"
 #include "src/pkcs11/token.h"
@@ -18,6 +19,8 @@ inline constexpr char kSoftHsmModule[] = "/usr/lib/softhsm/libsofthsm2.so";
 // Whether this is SoftHSM's module, by its file name: libsofthsm2.so or libsofthsm.so, in any folder or none.
 bool IsSoftHsm(const std::string& module);
 
+const std::map<std::string, pkcs11::IvSource>& IvSources();  // by their names in --hsm-iv
+
 struct KeysOptions : DaemonOptions {
   std::string listen = ":8200";
   std::string certificate_file, certificate_key_file;
@@ -26,6 +29,7 @@ struct KeysOptions : DaemonOptions {
   std::string state_dir = "/var/lib/rempart-keys";
   std::string pin_file = "/etc/rempart-keys/pin";
   pkcs11::TokenOptions hsm;
+  FormerFlags former;
   std::optional<int> replica;  // its ordinal; without one, revocations are kept in the state folder
   std::chrono::milliseconds shutdown_delay{0};
   int max_connections = 2048;

@@ -54,11 +54,12 @@ Result<std::vector<std::string>> ListKmsNodes(pkcs11::Token& token) {
 
 // Each node has a ledger, a signing key and an anchor of its own, also on a shared HSM. Unless the ledger is required,
 // a refused one is set aside at once: it stays as evidence, and waiting for an admin would only lose records.
-Result<std::unique_ptr<keys::Ledger>> OpenKmsLedger(const KmsOptions& options, pkcs11::Token& token, Clock& clock,
-                                                    Metrics& metrics) {
+Result<std::unique_ptr<keys::Ledger>> OpenKmsLedger(const KmsOptions& options, pkcs11::Token& token,
+                                                    const keys::KeyStores& stores, Clock& clock, Metrics& metrics) {
   LedgerFlags flags = options.ledger;
   const auto open = [&] {
-    return OpenServiceLedger(flags, options.state_dir, kKmsRegionPrefix + options.node, 0, token, clock, metrics);
+    return OpenServiceLedger(flags, options.state_dir, kKmsRegionPrefix + options.node, 0, token, clock, metrics,
+                             stores.Former());
   };
   auto ledger = open();
   if (ledger || ledger.error().reason != keys::kLedgerRefused) return ledger;
@@ -83,9 +84,10 @@ Result<std::unique_ptr<keys::Ledger>> OpenKmsLedger(const KmsOptions& options, p
 struct LocalPlugin {
   LocalPlugin(const KmsOptions& options, Clock& clock)
       : hsm(options.hsm, options.pin_file, RefusedPinFile(options), pkcs11::OpenToken, clock),
-        plugin({.token = hsm,
+        stores(hsm, clock),
+        plugin({.token = stores,
                 .connect = [this, &options, &clock] { return Connect(options, clock); },
-                .open_ledger = [this, &options, &clock] { return OpenKmsLedger(options, hsm, clock, metrics); },
+                .open_ledger = [this, &options, &clock] { return OpenKmsLedger(options, hsm, stores, clock, metrics); },
                 .clock = clock,
                 .metrics = metrics,
                 .list_nodes = [this] { return ListKmsNodes(hsm); }},
@@ -93,7 +95,10 @@ struct LocalPlugin {
                 .node = options.node,
                 .require_ledger = options.require_ledger,
                 .shared_token = !IsSoftHsm(options.hsm.module),
-                .expected_key = options.expected_key}) {}
+                .expected_key = options.expected_key}) {
+    AdoptPin(options.hsm, options.pin_file, options.former.pin_files);
+    AddFormerHsms(options.former, options.hsm, options.state_dir, stores);
+  }
 
   // A refused PIN is not tried again, because that can lock an HSM. SoftHSM never locks, and there the cause may be a
   // wrong or half restored token that is about to be replaced.
@@ -102,12 +107,28 @@ struct LocalPlugin {
       retry_pin_at = clock.Mono() + kSoftHsmPinRetry;
       (void)unlink(RefusedPinFile(options).c_str());
     }
-    return hsm.Keep();
+    stores.Keep();
+    Status open = hsm.Keep();
+    if (open) open = stores.CheckComplete();
+    if (open && !has_markers && !options.former.uris.empty()) has_markers = CopyMarkers();
+    return open;
+  }
+
+  // The markers of retirements must outlive a former token.
+  bool CopyMarkers() {
+    const auto labels = stores.List(keys::kms::kLabelPrefix);
+    return labels && std::ranges::all_of(*labels, [this](const std::string& text) {
+             const auto label = keys::kms::ParseLabel(text);
+             return !label || label->kind == keys::kms::Label::Kind::kKey ||
+                    stores.PlaceOf(text).former_store.empty() || stores.Make(text, pkcs11::KeyType::kAes256);
+           });
   }
 
   MonoTime retry_pin_at;
   Metrics metrics;
+  bool has_markers = false;
   keys::Hsm hsm;
+  keys::KeyStores stores;
   keys::kms::Plugin plugin;
 };
 

@@ -112,6 +112,7 @@ Parsed<KmsOptions> ParseKmsOptions(int argc, const char* const* argv, const std:
   }
   AddState(app, options);
   AddHsmFlags(app, options.hsm, options.pin_file, deadline);
+  AddFormerFlags(app, options.former);
   const int skipped = named ? 1 : 0;
   if (auto end = ParseCommandLine(app, argc - skipped, argv + skipped))
     return EndKms(std::move(end->text), end->exit_code);

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "operator/keys/kms/kms_plan.h"
+#include "operator/main/keys/former_stores.h"
 #include "operator/main/keys/ledger_setup.h"
 #include "src/daemon/command_line.h"
 #include "src/pkcs11/token.h"
@@ -19,6 +20,7 @@ struct KmsOptions : DaemonOptions {
   std::string pin_file = "/etc/rempart-kms/pin";
   std::string node;
   pkcs11::TokenOptions hsm;
+  FormerFlags former;
   LedgerFlags ledger;
   bool require_ledger = false;
   std::optional<keys::kms::KeyId> expected_key;

@@ -7,10 +7,13 @@
 
 #include "operator/keys/hsm/hsm_anchor.h"
 #include "operator/keys/ledger/ledger_checkpoint.h"
+#include "operator/keys/ledger/ledger_endorsement.h"
 #include "operator/keys/ledger/ledger_key.h"
 #include "operator/keys/ledger/ledger_line.h"
+#include "operator/keys/ledger/ledger_recovery.h"
 #include "operator/keys/ledger/ledger_start.h"
 #include "operator/keys/model/key_label.h"
+#include "src/base/json_members.h"
 #include "src/base/log.h"
 #include "src/base/parse_number.h"
 #include "src/crypto/digest.h"
@@ -22,8 +25,64 @@ namespace {
 constexpr std::size_t kMinSegmentBytes = 1024, kMaxSegmentBytes = std::size_t{1024} * 1024 * 1024;
 constexpr std::size_t kMaxListedReplicas = 1024;  // a checkpoint that lists them has to fit into a record
 
-std::string ReplicaKeyLabel(const std::string& region, int replica) {
-  return keys::LedgerKeyLabel(region) + (replica == 0 ? "" : "/" + std::to_string(replica));
+Result<crypto::PublicKey> LedgerKeyIn(pkcs11::Token& token, const std::string& label) {
+  const auto der = token.PublicKey(label);
+  return der ? crypto::PublicKey::FromDer(*der) : Fail(der.error());
+}
+
+auto CheckpointVerifier(std::vector<crypto::PublicKey> trusted) {
+  return [trusted = std::move(trusted)](std::string_view line) -> Status {
+    const auto checkpoint = keys::VerifyCheckpoint(line, trusted);
+    return checkpoint ? Status() : Fail(checkpoint.error());
+  };
+}
+
+// Returns the end of the ledger, if the service would have continued it with this anchor and key.
+Result<keys::LedgerHead> AnchoredEnd(const std::string& state_dir, keys::AnchorStore& store,
+                                     const crypto::PublicKey& key) {
+  const auto anchor = store.Load();
+  const auto folder = anchor ? keys::OpenLedgerFolder(state_dir + "/ledger") : Fail(anchor.error());
+  const auto end = folder ? keys::FindLedgerEnd(**folder) : Fail(folder.error());
+  if (!end) return Fail(end.error());
+  keys::LedgerHead head{end->number, std::string(keys::View(end->hash))};
+  if (const auto traced = keys::TraceLedger(**folder, head, *anchor, CheckpointVerifier({key})); !traced)
+    return Fail(traced.error());
+  return head;
+}
+
+// Moves the anchor into `token` if that has none. Returns the former keys whose checkpoints may follow the anchor, as
+// after a move that was rolled back and repeated.
+Result<std::vector<crypto::PublicKey>> TakeOverLedger(const std::vector<keys::FormerStore>& former,
+                                                      pkcs11::Token& token, keys::AnchorStore& anchor,
+                                                      const std::string& state_dir, const std::string& region,
+                                                      int replica) {
+  const std::string label = keys::LedgerKeyLabel(region, replica);
+  const auto saved = anchor.Load();
+  if (!saved) return Fail(saved.error());
+  bool anchored = saved->has_value();
+  std::vector<crypto::PublicKey> trusted;
+  Status complete;
+  for (const keys::FormerStore& store : former) {
+    const auto key =
+        store.token ? LedgerKeyIn(**store.token, label) : Fail(Error::Transient(store.token.error().message));
+    if (!key) {
+      if (key.error().kind != ErrorKind::kNotFound)
+        complete = Fail(Error(key.error()).While("open the former key store " + store.name));
+      continue;
+    }
+    trusted.push_back(*key);
+    if (Status endorsed = EndorseLedgerKeyOf(token, **store.token, label, state_dir); !endorsed)
+      return Fail(endorsed.error());
+    if (anchored) continue;
+    keys::HsmAnchor theirs(**store.token, region, replica);
+    const auto end = AnchoredEnd(state_dir, theirs, *key);
+    if (!end && end.error().reason == keys::kLedgerRefused) continue;
+    if (Status moved = end ? anchor.Save({*end}) : Fail(end.error()); !moved) return Fail(moved.error());
+    anchored = true;
+  }
+  if (anchored) return trusted;
+  if (!complete) return Fail(complete.error());
+  return {};
 }
 
 Result<crypto::PublicKey> FindOrCreateLedgerKey(pkcs11::Token& token, const std::string& label) {
@@ -46,6 +105,17 @@ std::string CheckNewLedger(const std::string& value) {
 
 }  // namespace
 
+Status EndorseLedgerKeyOf(pkcs11::Token& other, pkcs11::Token& signer, const std::string& label,
+                          const std::string& state_dir) {
+  const auto theirs = LedgerKeyIn(other, label);
+  const auto own = theirs ? LedgerKeyIn(signer, label) : theirs;
+  if (!own) return own.error().kind == ErrorKind::kNotFound ? Status() : Fail(own.error());
+  if (own->SameKey(*theirs)) return {};
+  const auto envelope = keys::EndorseLedgerKey(
+      *theirs, *own, [&](std::string_view text) { return signer.Sign(label, crypto::Sha256(text)); });
+  return envelope ? keys::AddEndorsements(state_dir, Json::array({*envelope})) : Fail(envelope.error());
+}
+
 void AddLedgerFlags(CLI::App& app, LedgerFlags& flags) {
   app.add_option(
          "--new-ledger", flags.new_ledger,
@@ -61,7 +131,7 @@ void AddLedgerFlags(CLI::App& app, LedgerFlags& flags) {
 }
 
 Result<std::vector<int>> ListReplicas(pkcs11::Token& token, const std::string& region) {
-  const std::string first = ReplicaKeyLabel(region, 0);
+  const std::string first = keys::LedgerKeyLabel(region, 0);
   const auto labels = token.List(first);
   if (!labels) return Fail(labels.error());
   std::vector<int> replicas;
@@ -70,7 +140,7 @@ Result<std::vector<int>> ListReplicas(pkcs11::Token& token, const std::string& r
                             ? ParseNumber<int>(std::string_view(label).substr(first.size() + 1)).value_or(-1)
                             : 0;
     // The prefix also matches regions with longer names.
-    if (replica >= 0 && label == ReplicaKeyLabel(region, replica)) replicas.push_back(replica);
+    if (replica >= 0 && label == keys::LedgerKeyLabel(region, replica)) replicas.push_back(replica);
   }
   std::ranges::sort(replicas);
   replicas.erase(std::ranges::unique(replicas).begin(), replicas.end());
@@ -80,9 +150,8 @@ Result<std::vector<int>> ListReplicas(pkcs11::Token& token, const std::string& r
 
 Result<keys::SigningLedger> WithSigningKey(keys::Ledger& ledger, const std::string& region, int replica,
                                            pkcs11::Token& token) {
-  const std::string label = ReplicaKeyLabel(region, replica);
-  const auto der = token.PublicKey(label);
-  const auto key = der ? crypto::PublicKey::FromDer(*der) : Fail(der.error());
+  const std::string label = keys::LedgerKeyLabel(region, replica);
+  const auto key = LedgerKeyIn(token, label);
   if (!key) return Fail(key.error());
   return keys::SigningLedger{
       &ledger, [&token, label](std::string_view text) { return token.Sign(label, crypto::Sha256(text)); }, key->id()};
@@ -90,8 +159,9 @@ Result<keys::SigningLedger> WithSigningKey(keys::Ledger& ledger, const std::stri
 
 Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags, const std::string& state_dir,
                                                         const std::string& region, int replica, pkcs11::Token& token,
-                                                        Clock& clock, Metrics& metrics) {
-  const std::string label = ReplicaKeyLabel(region, replica);
+                                                        Clock& clock, Metrics& metrics,
+                                                        const std::vector<keys::FormerStore>& former) {
+  const std::string label = keys::LedgerKeyLabel(region, replica);
   const auto key = FindOrCreateLedgerKey(token, label);
   if (!key) return Fail(key.error());
   // For whoever verifies the ledger, see docs/ledger.md.
@@ -105,10 +175,11 @@ Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags
   options.sign = [&token, label](std::string_view text) { return token.Sign(label, crypto::Sha256(text)); };
   options.key_id = key->id();
   options.anchor = std::make_shared<keys::HsmAnchor>(token, region, replica);
-  options.verify = [own = *key](std::string_view line) -> Status {
-    const auto checkpoint = keys::VerifyCheckpoint(line, {&own, 1});
-    return checkpoint ? Status() : Fail(checkpoint.error());
-  };
+  auto trusted = TakeOverLedger(former, token, *options.anchor, state_dir, region, replica);
+  if (!trusted) return Fail(std::move(trusted).error());
+  trusted->push_back(*key);
+  options.verify = CheckpointVerifier(*std::move(trusted));
+  if (const Json all = keys::ReadEndorsements(state_dir); !all.empty()) options.endorsements = CompactJson(all);
   options.replica = replica;
   options.replicas = *std::move(replicas);
   auto ledger = keys::StartLedger({state_dir, region, flags.new_ledger}, std::move(options), clock, metrics);

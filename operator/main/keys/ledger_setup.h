@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "operator/keys/destruction/key_eraser.h"
+#include "operator/keys/hsm/key_stores.h"
 #include "operator/keys/ledger/ledger.h"
 #include "src/base/clock.h"
 #include "src/base/metrics.h"
@@ -28,9 +29,15 @@ void AddLedgerFlags(CLI::App& app, LedgerFlags& flags);
 
 // Creates the replica's signing key if there is none, writes its public key into `state_dir`, opens STATE/ledger and
 // records the start. May be called again after an error. The token, clock and metrics must outlive the ledger.
+// A ledger that one of the `former` stores has anchored continues in `token`.
 Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags, const std::string& state_dir,
                                                         const std::string& region, int replica, pkcs11::Token& token,
-                                                        Clock& clock, Metrics& metrics);
+                                                        Clock& clock, Metrics& metrics,
+                                                        const std::vector<keys::FormerStore>& former = {});
+
+// Has the ledger key `label` of `signer` endorse that of `other`, and saves that. Does nothing if one lacks the key.
+Status EndorseLedgerKeyOf(pkcs11::Token& other, pkcs11::Token& signer, const std::string& label,
+                          const std::string& state_dir);
 
 // With the replica's signing key, for certificates of destruction. The token must outlive the result.
 Result<keys::SigningLedger> WithSigningKey(keys::Ledger& ledger, const std::string& region, int replica,

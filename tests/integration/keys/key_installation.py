@@ -35,12 +35,12 @@ class Installation:
         create_active_keys(self.api, SAMPLE_KEYS)
         self.log_in()
 
-    def start_on_empty_volume(self) -> None:
+    def start_on_empty_volume(self, wait: bool = True) -> None:
         for folder in (self.service.hsm.tokens, self.service.state):
             shutil.rmtree(folder)
             folder.mkdir()
         run("rempart-keys", "prepare-token", "--hsm-pin-file", self.service.hsm.pin_file, env=self.service.hsm.env)  # the init container
-        self.service.start()
+        self.service.start(wait)
 
     def lose_volume(self) -> None:
         self.service.kill()
@@ -65,9 +65,13 @@ class Installation:
         return {name for name in firing_alerts(metrics, metrics, "keys", minutes=35) if name.startswith("RempartKeys")}
 
     def restore(self, *arguments: object) -> str:
-        """Returns the command's output."""
-        output = self.admin("key", "restore", *arguments).stdout
-        wait_until("the restore to complete", lambda: not (self.service.state / "restore.backup").exists())
+        return self.change_stores("restore", *arguments)
+
+    def change_stores(self, *arguments: object) -> str:
+        """Runs a `key` command that restarts the service, and returns its output."""
+        starts = self.service.process.output().count("serving keys")
+        output = self.admin("key", *arguments).stdout
+        wait_until("the restart", lambda: self.service.process.output().count("serving keys") > starts)
         self.service.wait_until_ready()
         return output
 

@@ -17,7 +17,7 @@ from lib.key_client import RETRIABLE, KeyServiceError
 from lib.key_consents import Key, grant_roles
 from lib.network_namespace import network_namespace
 from lib.process import run
-from lib.tenant_keys import ECDSA, SAMPLE_KEYS, configure_keys, create_key, create_tenant
+from lib.tenant_keys import ECDSA, SAMPLE_KEYS, configure_keys, create_tenant, wait_for_key
 from lib.wait import wait_until
 
 POD_ADDRESS = "192.0.2.10"  # exists only in the test's network namespace
@@ -149,17 +149,16 @@ def test_restore_in_a_new_cluster_through_the_api_server_proxy(site: Installatio
 
         with pytest.raises(KeyServiceError, match="cannot decrypt"):
             new.service.assert_valid(outputs[0])
-        assert "--force" in new.admin("key", "restore", backup, fails=True).output
-        api.delete("TenantKey", "", "acme")
-        new.restore(backup, "--force")
-        created = [create_key(api, *key)["metadata"]["creationTimestamp"] for key in SAMPLE_KEYS.items()]
-        configure_keys(api, returning=[{"createdUntil": max(created), "use": "FormerKey"}])
+        outputs.append(new.service.use("payments"))
+        new.restore(backup)
+        until = max(key["metadata"]["creationTimestamp"] for key in api.items("TenantKey", "acme"))
+        configure_keys(api, returning=[{"namespace": "acme", "name": name, "createdUntil": until, "use": "FormerKey"} for name in SAMPLE_KEYS])
+        wait_for_key(api, "payments", 2)
         new.log_in()
         new.service.assert_valid(*outputs)
 
-        assert len(re.findall("use +decrypt", new.tenant("key", "uses", "payments", "-n", "acme").stdout)) == 2
+        assert len(re.findall("use +decrypt", new.tenant("key", "uses", "payments", "-n", "acme").stdout)) == 3
         new.admin("ledger", "export", "--out", work / "export")
-        assert list(work.glob("export/replica-0/former-ledger-*/ledger-*"))
-        assert list(new.service.state.glob("replaced-token-*.backup"))
+        assert list(work.glob("export/replica-0/ledger/ledger-*"))
     if no_namespace:
         pytest.skip(f"the restore passed with --address, but the proxy was not tested: {no_namespace}")

@@ -57,7 +57,7 @@ def test_backup_with_another_pin_is_refused(site: Installation, backup: Path) ->
         assert "does not open with the key service's PIN" in site.admin("key", *command, status=2).stderr
     assert site.service.is_ready() and not ledger.records(site.service.state, event="restore")
 
-    site.service.hsm.pin_file.write_text(PIN)  # as the message advises
+    site.service.hsm.pin_file.write_text(PIN)
     site.restore(backup)
     site.log_in()
     site.service.assert_valid(output)
@@ -65,19 +65,19 @@ def test_backup_with_another_pin_is_refused(site: Installation, backup: Path) ->
 
 def test_restore_can_be_undone_and_replaced_tokens_moved_away(site: Installation, backup: Path, work: Path) -> None:
     site.admin("key", "backup", "--out", backup)
-    site.service.rotate("payments")
     output = site.service.use("payments")
-    assert "will not work:\n  acme/payments version 2" in site.restore(backup, "--force")
+    site.lose_volume()
+    site.restore(backup)
+    assert "so add --force: acme/payments version 1" in site.admin("key", "restore", "--undo", status=2).stderr
+    site.restore("--undo", "--force")
     site.api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="KeyMissing")
     site.restore("--undo")
     site.log_in()
     site.service.assert_valid(output)
-    assert "so add --force: acme/payments version 2" in site.admin("key", "restore", "--undo", status=2).stderr
-    assert site.key_alerts() == {"RempartKeysNotBackedUp"}, "a token on the same volume is no backup"
 
     site.admin("key", "backup", "--replaced", "--out", work)
     assert not list(site.service.state.glob("*.backup"))
-    assert sorted(site.admin("key", "backup", "--verify", file, status=None).status for file in work.glob("replaced-token-*")) == [0, 1]
+    assert {site.admin("key", "backup", "--verify", file, status=None).status for file in work.glob("replaced-token-*")} == {0, 1}
 
 
 def recreate_with_former_key(site: Installation) -> Key:

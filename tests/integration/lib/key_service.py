@@ -12,7 +12,7 @@ from lib.softhsm import SoftHsm
 class KeyService(KeyClient):
     """One replica for the region france, and a client of it. It runs after `start`, and `with` stops it.
 
-    It keeps its ports and its state folder over restarts. Changes of `flags` and `env` apply at the next start.
+    It keeps its ports and its state folder over restarts. Changes of `flags` and `env` apply at the next start. A list repeats its flag.
     """
 
     process: Process
@@ -32,17 +32,27 @@ class KeyService(KeyClient):
         }
         self._log: Path | None = None
 
-    def start(self) -> None:
-        flags = [word for pair in self.flags.items() for word in pair]
+    def start(self, wait: bool = True) -> None:
+        flags = [f"{flag}={one}" for flag, value in self.flags.items() for one in (value if isinstance(value, list) else [value])]
         self.process = Process(self.name, "rempart-keys", "serve", *flags, env=self.env, log=self._log)
         self._log = self.process.log
-        self.wait_until_ready()
+        if wait:
+            self.wait_until_ready()
+
+    def restart(self, wait: bool = True) -> None:
+        self.stop()
+        self.start(wait)
+
+    def problem(self) -> str:
+        """Returns why it is not ready, or ""."""
+        try:
+            status, text = http_get(self.health_port, "/readyz")
+        except NO_ANSWER:
+            return "no answer"
+        return "" if status == 200 else text
 
     def is_ready(self) -> bool:
-        try:
-            return http_get(self.health_port, "/readyz")[0] == 200
-        except NO_ANSWER:
-            return False
+        return not self.problem()
 
     def metrics(self) -> str:
         return http_get(self.metrics_port, "/metrics")[1]

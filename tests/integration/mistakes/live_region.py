@@ -63,7 +63,7 @@ class LiveRegion:
         self.attest()
         self.wait("the region", lambda: condition(self.region(), "Ready").get("status") == "True")
         self._deploy_tenant()
-        self.ciphertext = self.wait("a ciphertext", lambda: self._key_client().use("payments"))
+        self.ciphertext = self.wait("a ciphertext", lambda: self.key_client().use("payments"))
         self.wait_until_green()
         self.data = self._data()
 
@@ -126,7 +126,7 @@ class LiveRegion:
     def try_pod(self, image: str = "", **spec: object) -> Response:
         return dry_run(self.api, pod("try", pod_spec(image or self.image, **spec)), "acme")
 
-    def _key_client(self) -> KeyClient:
+    def key_client(self) -> KeyClient:
         """Logs in as one of the tenant's pods. Like that pod, it keeps the CA if the Secret is deleted."""
         if secret := self.api.find("Secret", "rempart-keys-tls", NAMESPACE):
             (self.folder / "ca.crt").write_bytes(base64.b64decode(secret["data"]["ca.crt"]))
@@ -139,7 +139,7 @@ class LiveRegion:
         return client
 
     def decrypts(self) -> bool:
-        return self._key_client().call("transit/decrypt/payments", {"ciphertext": self.ciphertext.text})["data"]["plaintext"] == self.ciphertext.input
+        return self.key_client().call("transit/decrypt/payments", {"ciphertext": self.ciphertext.text})["data"]["plaintext"] == self.ciphertext.input
 
     def checks(self) -> dict[str, Object]:
         """Returns what `status` says."""

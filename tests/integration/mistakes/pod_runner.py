@@ -115,7 +115,8 @@ class PodRunner:
             flags[1:] = [f"--metrics-addr=127.0.0.1:{self.metrics_port}", "--check-interval=1s", "--audit-interval=5s"]
         if container.component == "keys":
             env["SOFTHSM2_CONF"] = container.folder / "softhsm2.conf"
-            env["SOFTHSM2_CONF"].write_text(f"directories.tokendir = {mounts['/var/lib/softhsm']}\nlog.level = ERROR\n")
+            tokens = mounts.get("/var/lib/softhsm") or mounts["/var/lib/former-softhsm"]
+            env["SOFTHSM2_CONF"].write_text(f"directories.tokendir = {tokens}\nlog.level = ERROR\n")
             flags += [f"--listen=127.0.0.1:{self.keys_port}", "--check-addresses=false", f"--state-dir={mounts['/var/lib/rempart-keys']}"]
         if all(run(*command(one), env=env, status=None).status == 0 for one in pod["spec"].get("initContainers", [])):
             container.process = Process(container.component, *command(main), *flags, env=env, log=container.process and container.process.log)

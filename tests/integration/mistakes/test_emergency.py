@@ -15,7 +15,7 @@ from lib.cluster import ClusterClient
 from lib.flux import GitFolder
 from lib.key_client import KeyServiceError
 from lib.net import http_get
-from lib.pages import code_blocks
+from lib.pages import code_blocks, run_console_block
 from lib.paths import ROOT
 from lib.supplier import custom_resource
 from lib.workloads import dry_run, pod, pod_spec
@@ -48,15 +48,7 @@ def scale_operator(live: LiveRegion, replicas: int) -> None:
 
 
 def follow(live: LiveRegion, words: str, status: int = 0) -> None:
-    """Runs the page's block that has these words. Each line that it shows as output must be printed, apart from times and counts."""
-    def normal(text: str) -> str:
-        return re.sub(r"\d+", "0", " ".join(text.split()))
-
-    (block,) = (one.splitlines() for one in code_blocks("emergency.md", "console") if words in one)
-    commands = "\n".join(line[2:] for line in block if line.startswith("$ "))
-    output = live.cluster.run("bash", "-ec", commands, cwd=live.folder, status=status).output
-    for line in block:
-        assert line.startswith("$ ") or normal(line.rstrip("…")) in normal(output), output
+    run_console_block(live.cluster, "emergency.md", words, live.folder, status)
 
 
 def assert_placement_is_enforced(live: LiveRegion) -> None:

@@ -101,7 +101,9 @@ struct Replica {
       if (before_reading) before_reading();
       work();
     };
-    deps.has_tenant_keys = [this] { return has_keys; };
+    deps.stores = [this] { return stores; };
+    deps.freeze = [this](bool wanted) { frozen = wanted; };
+    deps.endorse = [](const TokenBackup&, bool) { return Status(); };
     deps.expected_keys = [this] { return expected; };
     deps.open_backup = [this](const TokenBackup&) { return opened; };
     deps.namespace_created = [this](const std::string&) { return namespace_created; };
@@ -135,7 +137,8 @@ struct Replica {
   const std::string state = dir / "state", tokens = dir / "tokens";
   std::vector<LedgerEntry> records;
   bool ledger_fails = false;
-  Result<bool> has_keys = false;
+  std::vector<StoreContent> stores{StoreContent()};
+  bool frozen = false;
   ExpectedKeys expected;
   Result<std::set<std::string>> opened;  // of any backup
   std::optional<WallTime> namespace_created = WallTime();

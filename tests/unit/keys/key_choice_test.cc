@@ -63,6 +63,19 @@ TEST_F(KeyChoiceTest, ACorrectionIsUndoneOnlyOnPurpose) {
   EXPECT_EQ(Decide({"acme", "payments", created_, false}, corrected).versions, own_);
 }
 
+TEST_F(KeyChoiceTest, AGrantOutlivesItsEntryButNotACorrection) {
+  auto granted = std::make_shared<KeyVersions>(*older_);
+  granted->granted_to = {key_.meta.uid};
+  stored_keys_ = {granted, newer_};
+  EXPECT_EQ(ChooseKeyVersions(key_, stored_keys_, nullptr).versions, granted);
+  EXPECT_EQ(ChooseKeyVersions(key_, stored_keys_, nullptr, {.latest = 1, .key_uid = "newer"}).answer, Answer::kWaits)
+      << "a status grants nothing";
+  EXPECT_EQ(Decide({"acme", "payments", created_, true, "newer"}).All(), std::vector{newer_});
+  EXPECT_EQ(Decide({"acme", "payments", created_, true, "newer", {"older"}}).All(),
+            (std::vector<KeyVersionsPtr>{newer_, granted}));
+  EXPECT_EQ(Decide({"acme", "payments", created_, false}).answer, Answer::kCreates);
+}
+
 TEST_F(KeyChoiceTest, FormerKeyNeverCreatesAKey) {
   EXPECT_EQ(Decide({"acme", "payments", created_, true, "mistyped"}).answer, Answer::kFormerMissing);
   stored_keys_.clear();
@@ -75,7 +88,7 @@ TEST_F(KeyChoiceTest, AnAdminCorrectsNewKeyByName) {
   const KeyStatus uses_own{.latest = 1, .key_uid = own_->id};
   const KeyChoice corrected = Decide({"acme", "payments", created_, true}, uses_own);
   EXPECT_EQ(corrected.versions, newer_);
-  EXPECT_EQ(corrected.replaced, own_);
+  EXPECT_EQ(corrected.others, std::vector{own_});
   EXPECT_EQ(Decide({"", "", created_, true}, uses_own).versions, own_) << "an entry for all takes no key away";
 }
 

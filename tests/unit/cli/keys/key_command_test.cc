@@ -29,9 +29,7 @@ TEST(KeyBackup, RestoresInAnotherInstallationInSeveralPieces) {
   EXPECT_EQ(std::filesystem::status(out / "backup").permissions(), std::filesystem::perms(0600));
 
   Replica& pod = *second.pods[0];
-  pod.has_keys = true;
-  EXPECT_THAT(second.Run("key restore " + out / "backup").error, HasSubstr("--force"));
-  const CommandResult restored = second.Run("key restore --force " + out / "backup");
+  const CommandResult restored = second.Run("key restore " + out / "backup");
   ASSERT_EQ(restored.exit_code, 0) << restored.error;
   EXPECT_EQ(pod.restarts, 1);
   ASSERT_TRUE(keys::ApplyStagedRestore(pod.state, pod.tokens));

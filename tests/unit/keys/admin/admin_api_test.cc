@@ -57,8 +57,8 @@ TEST_F(AdminApiTest, NoRecordMeansNoBackupButExportAndRestoreWork) {
 }
 
 TEST_F(AdminApiTest, EveryRouteRefusesBadTokensAndTenants) {
-  for (const std::string route :
-       {"backup", "saved", "verify", "destroyed", "restore", "undo", "replaced", "remove", "files", "file", "uses"}) {
+  for (const std::string route : {"backup", "saved", "verify", "destroyed", "restore", "undo", "replaced", "remove",
+                                  "stores", "remove-store", "files", "file", "uses"}) {
     for (const std::string& who : std::vector<std::string>{"", "unknown", "a b|c:d", "rempart-keys-admin|alice",
                                                            "rempart-keys|rempart-system:rempart-keys-admin", kTenant}) {
       replica.records.clear();
@@ -97,18 +97,30 @@ TEST_F(AdminApiTest, MalformedRequestsAreNamed) {
 TEST_F(AdminApiTest, AVendorsHsmHasNoBackupOrRestore) {
   const Replica vendor(reviews, clock, 0, false);
   vendor.WriteToken("t1", token);
-  for (const char* route : {"backup", "restore"}) EXPECT_THAT(vendor.Post(route, kAdmin).body, HasSubstr("own tools"));
+  EXPECT_THAT(vendor.Post("backup", kAdmin).body, HasSubstr("own tools"));
 }
 
-TEST_F(AdminApiTest, RestoreOverKeysNeedsForce) {
-  for (const Result<bool>& has_keys : {Result<bool>(true), Result<bool>(Fail(Error::Transient("the HSM is closed")))}) {
-    replica.has_keys = has_keys;
-    EXPECT_THAT(Restore(Backup()).body, HasSubstr("--force"));
-    EXPECT_FALSE(Staged());
-    EXPECT_EQ(replica.restarts, 0);
-  }
+TEST_F(AdminApiTest, RestoreKeepsATokenThatHasOtherKeysEvenWithForce) {
+  replica.stores[0].labels = std::set<std::string>{"rempart/france/acme/a/u/hmac/2/9"};
+  replica.opened = std::set<std::string>{"rempart/france/acme/a/u/hmac/1/5"};
+  EXPECT_THAT(Restore(Backup(), true).body, HasSubstr(R"("stores":["restored-1"])"));
+  EXPECT_FALSE(Staged());
+  EXPECT_EQ(ListRestoredStores(replica.state).size(), 1U);
+}
+
+TEST_F(AdminApiTest, RestoreAddsNoStoreForDestroyedKeysAlone) {
+  replica.stores[0].labels = std::set<std::string>{"rempart/france/acme/b/v/hmac/1/9"};
+  replica.opened = replica.expected.destroyed = {"rempart/france/acme/a/u/hmac/1/5"};
+  EXPECT_THAT(Restore(Backup()).body, HasSubstr(R"("stores":[])"));
+}
+
+TEST_F(AdminApiTest, RestoreOverATokenThatDoesNotOpenNeedsForce) {
+  replica.stores[0].labels = Fail(Error::Transient("the HSM is closed"));
+  EXPECT_THAT(Restore(Backup()).body, HasSubstr("--force"));
+  EXPECT_FALSE(Staged() || replica.frozen);
+  EXPECT_EQ(replica.restarts, 0);
   EXPECT_EQ(Restore(Backup(), true).status, 200);
-  EXPECT_TRUE(Staged());
+  EXPECT_TRUE(Staged() && replica.frozen);
   EXPECT_EQ(replica.restarts, 1);
   EXPECT_EQ(replica.records.back().event, "restore");
 }
@@ -144,7 +156,7 @@ TEST_F(AdminApiTest, ARestoreThatCouldNotKeepTheTokenIsNotStaged) {
 }
 
 TEST_F(AdminApiTest, RestoreIntoAnEmptyTokenNeedsNoOpenHsm) {
-  replica.has_keys = Fail(Error::Transient("the HSM is closed"));
+  replica.stores[0].labels = Fail(Error::Transient("the HSM is closed"));
   replica.dir.Remove("tokens/t1/a.object");
   EXPECT_EQ(Restore(Backup()).status, 200);
 }

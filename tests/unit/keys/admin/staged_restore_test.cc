@@ -98,7 +98,7 @@ TEST_F(StagedRestoreTest, ADamagedBackupChangesNothing) {
 TEST_F(StagedRestoreTest, DecodingNamesWhatIsWrong) {
   const Json good = Json::parse(zstd::Decompress(EncodeBackup(backup).value(), 1U << 20U).value());
   const std::vector<std::pair<const char*, const char*>> cases{{R"({"kind": "Other"})", "key backup"},
-                                                               {R"({"version": 2})", "version"},
+                                                               {R"({"version": 3})", "version"},
                                                                {R"({"created": 1})", "created"},
                                                                {R"({"folder": ".."})", "folder"},
                                                                {R"({"folder": "/etc"})", "folder"},

@@ -1,0 +1,83 @@
+#include "operator/cli/keys/key_store_commands.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+#include "operator/cli/common/layout.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+
+namespace rempart::cli {
+namespace {
+
+std::vector<std::string> CellsOf(const Json& object, std::initializer_list<const char*> members) {
+  std::vector<std::string> cells;
+  for (const char* member : members) {
+    const Json& value = ValueAt(object, {member});
+    cells.push_back(value.is_number() ? value.dump() : Printable(TextView(value), 256));
+  }
+  return cells;
+}
+
+std::string StoresTable(const Json& stores) {
+  std::vector<std::vector<std::string>> rows{{"STORE", "PROTECTION", "VERSIONS", "STATUS"}};
+  std::string details;
+  for (const Json& store : stores) {
+    auto& row = rows.emplace_back(CellsOf(store, {"name", "protection", "versions"}));
+    const Json& needed = ValueAt(store, {"neededFor"});
+    if (const std::string problem = MemberText(store, "problem"); !problem.empty()) {
+      row.emplace_back("unavailable");
+      details += fmt::format("\n{} is unavailable: {}\n", row.front(), Printable(problem, 1024));
+    } else if (needed.empty()) {
+      row.emplace_back(row.front() == "current" ? "gets new versions" : "not needed");
+    } else {
+      row.emplace_back("needed");
+      details += fmt::format("\nOnly {} has these versions. Rotate, rewrap and retire them:\n", row.front());
+      for (const Json& key : needed) details += "  " + Printable(TextView(key), 400) + "\n";
+    }
+  }
+  return AlignedTable(rows) + details;
+}
+
+CommandResult ShowDeletedKeys(const KeyArguments& arguments, const Json& answer) {
+  if (const std::string problem = MemberText(answer, "problem"); !problem.empty())
+    return Unusable("the key service cannot list its keys: " + Printable(problem, 1024));
+  Json keys = Json::array();
+  std::vector<std::vector<std::string>> rows{{"NAMESPACE", "NAME", "ALGORITHM", "VERSIONS", "CREATED", "KEY UID"}};
+  for (const Json& key : ValueAt(answer, {"deleted"})) {
+    if (!arguments.all_namespaces && MemberText(key, "namespace") != arguments.ns) continue;
+    keys.push_back(key);
+    rows.push_back(CellsOf(key, {"namespace", "name", "algorithm", "versions", "created", "keyUID"}));
+  }
+  if (arguments.format == "json") return {Json{{"version", 1}, {"keys", std::move(keys)}}.dump(2) + "\n"};
+  if (keys.empty())
+    return {"", arguments.all_namespaces
+                    ? "Every key has a TenantKey.\n"
+                    : "Every key of the namespace " + arguments.ns + " has a TenantKey. For all namespaces, add -A.\n"};
+  return {AlignedTable(rows),
+          "To use or destroy one, see \"Keys of a deleted namespace\" in docs/key-destruction.md.\n"};
+}
+
+}  // namespace
+
+CommandResult ShowKeyStores(const KeyArguments& arguments, const KeyCommandDeps& deps) {
+  KeyServiceClient client(arguments.service, deps);
+  ReplicaEndpoint endpoint = client.First();
+  const auto answer = client.CallJson(endpoint, "stores", Json::object());
+  if (!answer) return Unusable(answer.error().message);
+  if (arguments.deleted) return ShowDeletedKeys(arguments, *answer);
+  const Json& stores = ValueAt(*answer, {"stores"});
+  return {arguments.format == "json" ? Json{{"version", 1}, {"stores", stores}}.dump(2) + "\n" : StoresTable(stores)};
+}
+
+CommandResult RemoveKeyStore(const KeyArguments& arguments, const KeyCommandDeps& deps) {
+  KeyServiceClient client(arguments.service, deps);
+  const auto answer =
+      client.Call(client.First(), "remove-store", {{"name", arguments.store}, {"force", arguments.force}});
+  if (!answer) return Unusable(answer.error().message);
+  return {
+      fmt::format("The store {} is removed, and the key service restarts now.\n"
+                  "A copy stays on its volume until you run: kubectl rempart key backup --replaced --out DIR\n",
+                  arguments.store)};
+}
+
+}  // namespace rempart::cli

@@ -1,0 +1,177 @@
+#include "operator/main/keys/service_stores.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include "operator/keys/admin/folder_entries.h"
+#include "operator/keys/admin/staged_restore.h"
+#include "operator/keys/model/key_label.h"
+#include "operator/keys/model/replica_token.h"
+#include "operator/keys/model/signatures.h"
+#include "operator/keys/rsa_stager.h"
+#include "src/crypto/digest.h"
+#include "src/pkcs11/token_files.h"
+
+namespace rempart {
+namespace {
+
+constexpr char kBackupCopyFolder[] = "/.backup-check", kRefusedPinFile[] = "/refused-pin";
+
+void RemoveIfPresent(const std::string& path) {
+  std::error_code ignored;
+  std::filesystem::remove_all(path, ignored);
+}
+
+bool KeyWorks(pkcs11::Token& token, const std::string& text) {
+  const auto label = keys::ReadKeyLabel(text);
+  if (!label) return false;
+  const std::string digest = crypto::Sha256(text);
+  switch (keys::KeyTypeOf(label->algorithm)) {
+    case pkcs11::KeyType::kAes256:
+      return token.Encrypt(text, digest, text).has_value();
+    case pkcs11::KeyType::kHmac:
+      return token.Hmac(text, crypto::Hash::kSha256, digest).has_value();
+    case pkcs11::KeyType::kEcP256:
+      return token.Sign(text, digest) && token.PublicKey(text);
+    default:
+      return token.SignRsa(text, digest, keys::RsaSigningScheme(label->algorithm, {})) && token.PublicKey(text);
+  }
+}
+
+Status AddLabels(pkcs11::Token& token, const std::string& prefix, std::set<std::string>& labels) {
+  const auto listed = token.List(prefix);
+  if (!listed) return Fail(listed.error());
+  labels.insert(listed->begin(), listed->end());
+  return {};
+}
+
+}  // namespace
+
+ServiceStores::ServiceStores(const KeysOptions& options, Clock& clock)
+    : options_(options),
+      replica_(options.replica.value_or(0)),
+      pin_changed_(embedded() && AdoptPin(options.hsm, options.pin_file, options.former.pin_files)),
+      hsm_(options.hsm, options.pin_file, options.state_dir + kRefusedPinFile, pkcs11::OpenToken, clock),
+      all_(current(), clock) {
+  // The token may have refused the new PIN before the former one was given.
+  if (embedded() && !options.former.pin_files.empty()) RemoveIfPresent(options.state_dir + kRefusedPinFile);
+  // After a crash, these copies would keep keys that are destroyed later.
+  RemoveIfPresent(options.state_dir + kBackupCopyFolder);
+  keys::RemoveUnfinishedStores(options.state_dir);
+  AddFormerHsms(options.former, options.hsm, options.state_dir, all_);
+  for (const auto& [name, folder] : keys::ListRestoredStores(options.state_dir)) AddVolumeStore(name, folder);
+}
+
+TokenAddress ServiceStores::SoftHsmAt(const std::string& folder) const {
+  TokenAddress address{{.module = embedded() ? options_.hsm.module : kSoftHsmModule,
+                        .label = keys::TokenLabelIn(folder),
+                        .deadline = options_.hsm.deadline},
+                       {options_.pin_file},
+                       folder};
+  std::ranges::copy(options_.former.pin_files, std::back_inserter(address.pin_files));
+  return address;
+}
+
+void ServiceStores::AddVolumeStore(const std::string& name, const std::string& folder) {
+  all_.Add({name, folder, [this, folder] {
+              TokenAddress address = SoftHsmAt(folder);
+              address.set_first_pin =
+                  embedded();  // never a vendor's PIN, which could then be guessed offline from a backup
+              return OpenInChild(address, options_.state_dir);
+            }});
+}
+
+// The token stays where it is, so that `helm rollback` finds it.
+Status ServiceStores::FindFormerSoftHsm() {
+  const bool named = std::ranges::any_of(options_.former.uris, [](const std::string& uri) {
+    return IsSoftHsm(ParseTokenUri(uri).value_or(TokenAddress()).options.module);
+  });
+  if (embedded() || named || std::getenv("SOFTHSM2_CONF") == nullptr) return {};
+  const std::string folder = pkcs11::TokenFiles().WithKeys();
+  if (folder.empty()) return {};
+  // The module may be a proxy in front of this very token.
+  if (Status open = current().Probe(); !open) return open;
+  if (!current().Limits().own_files) AddVolumeStore("softhsm", folder);
+  return {};
+}
+
+void ServiceStores::MarkVolumeStores() {
+  if (marked_ || embedded() || options_.replica != 0) return;
+  const std::string label = keys::VolumeStoreLabel(options_.rules.region);
+  const bool wanted = std::ranges::any_of(all_.Former(), [](const auto& store) { return !store.folder.empty(); });
+  const auto there = current().Has(label);
+  marked_ = there &&
+            (*there == wanted || (wanted ? current().Make(label, pkcs11::KeyType::kAes256) : current().Destroy(label)));
+}
+
+Status ServiceStores::Keep() {
+  Status open = hsm_.Keep();
+  if (open && !searched_) {
+    open = FindFormerSoftHsm();
+    searched_ = open.has_value();
+  }
+  all_.Keep();
+  if (open) MarkVolumeStores();
+  return open;
+}
+
+Status ServiceStores::CheckToken(const std::function<Result<std::vector<keys::NeededVersions>>()>& needed) {
+  if (embedded() && replica_ == 0) return {};
+  keys::ReplicaToken token{options_.rules.region, replica_, embedded()};
+  Status listed = AddLabels(all_, keys::LedgerKeyLabel(token.region), token.labels);
+  if (listed && replica_ > 0) listed = AddLabels(current(), keys::VolumeStoreLabel(token.region), token.labels);
+  if (listed && !token.HasJoined()) {
+    auto versions = needed();  // first, since a status names a version only after the store has it
+    listed = versions ? AddLabels(all_, keys::LabelPrefix(token.region), token.labels) : Fail(versions.error());
+    if (listed) token.needed = *std::move(versions);
+  }
+  if (!listed) return listed;
+  Status verdict = keys::CheckReplicaToken(token);
+  if (Status complete = all_.CheckComplete(); !verdict && !complete) verdict = std::move(complete);
+  const std::scoped_lock lock(mutex_);
+  return may_serve_ = std::move(verdict);
+}
+
+Status ServiceStores::MayServe() const {
+  const std::shared_lock lock(mutex_);
+  return may_serve_;
+}
+
+Status ServiceStores::WithCopyOf(const keys::TokenBackup& backup, const std::function<Status(pkcs11::Token&)>& use) {
+  const std::string copies = options_.state_dir + kBackupCopyFolder, folder = copies + "/" + backup.folder;
+  Status done = keys::WriteTokenContent(folder, backup.files);
+  if (done) {
+    TokenAddress address = SoftHsmAt(folder);
+    address.options.deadline = address.options.list_deadline;  // no tenant waits for it
+    const auto token = OpenInChild(address, options_.state_dir);
+    done = token ? use(**token) : Fail(Error::Invalid("the backup does not open: " + token.error().message));
+  }
+  RemoveIfPresent(copies);
+  return done;
+}
+
+void ServiceStores::Provide(keys::AdminDeps& deps) {
+  const std::string prefix = keys::LabelPrefix(options_.rules.region);
+  deps.while_unchanged = [this](const std::function<void()>& read) { hsm_.WhileUnchanged(read); };
+  deps.stores = [this, prefix] { return all_.Contents(prefix); };
+  deps.freeze = [this](bool frozen) { all_.Freeze(frozen); };
+  deps.open_backup = [this, prefix](const keys::TokenBackup& backup) -> Result<std::set<std::string>> {
+    std::set<std::string> labels;
+    const Status tried = WithCopyOf(backup, [&](pkcs11::Token& token) {
+      Status listed = AddLabels(token, prefix, labels);
+      std::erase_if(labels, [&](const std::string& label) { return !KeyWorks(token, label); });
+      return listed;
+    });
+    if (!tried) return Fail(tried.error());
+    return labels;
+  };
+  deps.endorse = [this](const keys::TokenBackup& backup, bool mutual) {
+    return WithCopyOf(backup, [&](pkcs11::Token& token) {
+      const std::string label = keys::LedgerKeyLabel(options_.rules.region, replica_);
+      const Status endorsed = EndorseLedgerKeyOf(current(), token, label, options_.state_dir);
+      return endorsed && mutual ? EndorseLedgerKeyOf(token, current(), label, options_.state_dir) : endorsed;
+    });
+  };
+}
+
+}  // namespace rempart

@@ -37,8 +37,8 @@ Policy DenyDeletions(const std::string& name, const api::SovereignRegion& region
                                                          {"operations", Json::array({"DELETE"})},
                                                          {"resources", Json::array({resource})}});
     spec["validations"].push_back(
-        {{"expression",
-          fmt::format("request.resource.resource != '{}' || !({}) || variables.allowed", resource, condition)},
+        {{"expression", fmt::format("object != null || request.resource.resource != '{}' || !({}) || variables.allowed",
+                                    resource, condition)},
          {"reason", "Forbidden"},
          {"message", api::Say(region.rules.language, "{}. To delete it anyway, first annotate it with {}=true",
                               "{}. Pour supprimer quand même, ajoutez d'abord l'annotation {}=true",
@@ -53,7 +53,7 @@ Policy DenyDeletions(const std::string& name, const api::SovereignRegion& region
 Policy DeletionPolicyOf(const api::SovereignRegion& region) {
   const std::string name = CelText(region.meta.key.name);
   const std::string of_chart = "variables.old.metadata.?labels[?'app.kubernetes.io/part-of'].orValue('') == 'rempart'";
-  return DenyDeletions(
+  Policy policy = DenyDeletions(
       api::GateObjectName(region.meta.key.name, "deletions"), region,
       {{"apiextensions.k8s.io",
         "customresourcedefinitions",
@@ -79,6 +79,23 @@ Policy DeletionPolicyOf(const api::SovereignRegion& region) {
                     of_chart, name),
         {"deleting this airlock deletes its release history",
          "supprimer ce sas supprime l'historique de ses versions"}}});
+  // A replace from a manifest is told from `resume` by the finalizers, which it drops too.
+  Json& spec = policy.policy["spec"];
+  spec["matchConstraints"]["resourceRules"].push_back({{"apiGroups", Json::array({api::kGroup})},
+                                                       {"apiVersions", Json::array({"*"})},
+                                                       {"operations", Json::array({"UPDATE"})},
+                                                       {"resources", Json::array({api::kRegions.plural})}});
+  spec["validations"].push_back(
+      {{"expression",
+        "object == null || !has(variables.old.spec.pause) || has(dyn(object).spec.pause) || "
+        "!has(variables.old.metadata.finalizers) || has(dyn(object).metadata.finalizers)"},
+       {"reason", "Forbidden"},
+       {"message", api::Say(region.rules.language,
+                            "replacing the region would remove spec.pause. Apply it without --force or Replace=true, "
+                            "or run kubectl rempart resume first",
+                            "remplacer la région retirerait spec.pause. Appliquez-la sans --force ni Replace=true, ou "
+                            "lancez d'abord kubectl rempart resume")}});
+  return policy;
 }
 
 Policy KeyDeletionPolicyOf(const api::SovereignRegion& region, const std::string& ns,

@@ -94,7 +94,8 @@ CommandResult SetPause(const EmergencyArguments& arguments, const Json& pause, c
   if (arguments.dry_run) return {"Dry run: the API server accepts the change. The region is unchanged.\n"};
   if (const Status applied = AwaitAdmission(region->spec, deps); !applied)
     return Unusable(
-        "spec.pause is updated, but admission is not: start the operator, or run this command again as a cluster "
+        "spec.pause is updated, but not all of admission is: start the operator, or run this command again as a "
+        "cluster "
         "admin: " +
         applied.error().message);
   return {done};

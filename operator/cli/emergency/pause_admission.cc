@@ -63,15 +63,16 @@ Status SyncPodSecurity(kube::Api& api, const api::SovereignRegion& region, const
   auto membership = audit::ReadMembership(api);
   if (!membership) return Fail(membership.error());
   api::SortByAge(membership->regions);
+  Status all;  // another policy may deny the update of one namespace
   for (const auto& ns : membership->namespaces) {
     perimeter::Governor governor = perimeter::GovernorOf(ns, membership->regions, context);
     if (!governor.region || governor.region->meta.uid != region.meta.uid) continue;
     governor.paused = region.pause.has_value();
     const Json patch = perimeter::PlanGuards(ns, governor, nullptr, {}).namespace_patch;
     if (patch.is_null()) continue;
-    if (Status done = MergeInto(api, api::kNamespaces, ns->meta.key.name, patch); !done) return done;
+    if (Status done = MergeInto(api, api::kNamespaces, ns->meta.key.name, patch); !done && all) all = std::move(done);
   }
-  return {};
+  return all;
 }
 
 }  // namespace

@@ -99,6 +99,16 @@ Result<std::set<std::string>> CurrentViolations(const EnforceDeps& deps, const a
   return keys;
 }
 
+// Otherwise a manifest has set it, and the same manifest without the field resets it.
+bool IsModeSetByHand(const Json& region) {
+  const Json& entries = ValueAt(region, {"metadata", "managedFields"});
+  return std::none_of(entries.begin(), entries.end(), [](const Json& entry) {
+    const std::string manager = MemberText(entry, "manager");
+    return ValueAt(entry, {"fieldsV1", "f:spec"}).contains("f:enforcement") && !manager.contains("rempart") &&
+           manager != "kubectl-patch" && manager != "kubectl-edit";
+  });
+}
+
 Result<CommandResult> EvaluateEdit(const EnforceArguments& arguments, const EnforceDeps& deps,
                                    std::size_t max_entries) {
   auto membership = audit::ReadMembership(deps.api);
@@ -107,7 +117,12 @@ Result<CommandResult> EvaluateEdit(const EnforceArguments& arguments, const Enfo
   if (!live && live.error().kind == ErrorKind::kNotFound) return Fail(live.error());
   perimeter::RegionPtr& region =
       *std::ranges::find(membership->regions, arguments.region, [](const auto& one) { return one->meta.key.name; });
-  const auto edit = ReadRegionEdit(*region, manifest::ReadManifestFiles(arguments.files, deps.read_stdin));
+  const auto reply = deps.api.Get(api::kRegions, {"", arguments.region}, {});
+  const auto stored = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+  if (!stored) return Fail(stored.error());
+  const bool enforced = IsInEnforce(*region);
+  const auto edit =
+      ReadRegionEdit(*region, manifest::ReadManifestFiles(arguments.files, deps.read_stdin), IsModeSetByHand(*stored));
   if (!edit) return Fail(edit.error());
   const auto known = live ? CurrentViolations(deps, *membership, *live) : std::set<std::string>();
   if (!known) return Fail(known.error());
@@ -134,8 +149,11 @@ Result<CommandResult> EvaluateEdit(const EnforceArguments& arguments, const Enfo
   if (!summary) return Fail(summary.error());
   impact.LeaveOut(summary->left_out);
   if (const Status done = AddSelectingPods(deps.api, *target, found, impact); !done) return Fail(done.error());
-  return CommandResult{impact.Describe(deps.page, max_entries) + "Dry run: the region is unchanged.\n", "",
-                       impact.IsEmpty() ? 0 : 1};
+  const bool relaxes = enforced && !IsInEnforce(*region);
+  return CommandResult{impact.Describe(deps.page, max_entries) +
+                           (relaxes ? "The region would stop enforcing its rules: see spec.enforcement.\n" : "") +
+                           "Dry run: the region is unchanged.\n",
+                       "", impact.IsEmpty() && !relaxes ? 0 : 1};
 }
 
 }  // namespace

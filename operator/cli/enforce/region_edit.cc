@@ -53,7 +53,8 @@ Status AddEditedFile(std::string content, const std::string& file, const std::st
 
 }  // namespace
 
-Result<RegionFile> ReadRegionEdit(const api::SovereignRegion& live, const std::vector<manifest::ManifestFile>& files) {
+Result<RegionFile> ReadRegionEdit(const api::SovereignRegion& live, const std::vector<manifest::ManifestFile>& files,
+                                  bool mode_outside_git) {
   const std::string& name = live.meta.key.name;
   EditedObjects edited;
   for (const auto& [file, content] : files)
@@ -73,7 +74,7 @@ Result<RegionFile> ReadRegionEdit(const api::SovereignRegion& live, const std::v
   if (!read) return read;
   read->region.meta = live.meta;
   read->region.status_json = live.status_json;
-  if (ValueAt(edited.region, {"spec", "enforcement"}).is_null())
+  if (mode_outside_git && ValueAt(edited.region, {"spec", "enforcement"}).is_null())
     read->region.rules.enforcement = live.rules.enforcement;
   read->profiles = std::move(edited.profiles);
   return read;

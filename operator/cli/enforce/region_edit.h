@@ -9,7 +9,8 @@
 namespace rempart::cli {
 
 // Returns the region as it would be, and the profiles in the files. Values files are merged in order, as Helm does.
-// A region that leaves spec.enforcement unset keeps its mode, because `enforce` sets that outside Git.
-Result<RegionFile> ReadRegionEdit(const api::SovereignRegion& live, const std::vector<manifest::ManifestFile>& files);
+// A region that leaves spec.enforcement unset keeps its mode if `mode_outside_git`: `enforce` has set it.
+Result<RegionFile> ReadRegionEdit(const api::SovereignRegion& live, const std::vector<manifest::ManifestFile>& files,
+                                  bool mode_outside_git);
 
 }  // namespace rempart::cli

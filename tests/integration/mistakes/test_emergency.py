@@ -4,7 +4,7 @@ import re
 from contextlib import ExitStack
 
 import pytest
-from field_edits import with_value
+from field_edits import REMOVED, with_value
 from generated_mistakes import edit_spec, edit_values, expire_attestations
 from live_region import FRANKFURT, NODE_LABEL, PARIS, PROMISES, TENANT_PODS, ZONES, LiveRegion
 
@@ -137,6 +137,26 @@ def test_pause_needs_neither_the_operator_nor_the_parameters(live: LiveRegion, c
     assert_placement_is_enforced(live)
 
 
+def test_pause_survives_a_replace_and_passes_a_namespace_that_is_locked(live: LiveRegion, cleanup: ExitStack) -> None:
+    api, label = live.api, "pod-security.kubernetes.io/enforce"
+    api.create_namespace("aaa", {"rempart.dev/region": "france"})
+    cleanup.callback(api.delete, "Namespace", "aaa")
+    live.wait("its guards", lambda: label in api.get("Namespace", "aaa")["metadata"]["labels"])
+    cleanup.callback(scale_operator, live, 1)
+    scale_operator(live, 0)
+    cleanup.callback(api.patch, "SovereignRegion", "france", {"spec": {"pause": None}})
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["namespaces"], "resourceNames": ["aaa"]}
+    for kind, spec in (("ValidatingAdmissionPolicy", {"matchConstraints": {"resourceRules": [rule]}, "validations": [{"expression": "false"}]}),
+                       ("ValidatingAdmissionPolicyBinding", {"policyName": "locked", "validationActions": ["Deny"]})):
+        api.create({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "metadata": {"name": "locked"}, "spec": spec})
+        cleanup.callback(api.delete, kind, "locked")
+    live.wait("the lock", lambda: api.send("PATCH", api.path("Namespace", "aaa"), {}, dryRun="All").denied("locked"))
+    assert "namespaces aaa" in live.cluster.rempart(*PAUSE, status=2).stderr
+    assert api.get("Namespace", "acme")["metadata"]["labels"][label] == "baseline"
+    manifest = custom_resource("SovereignRegion", "france", live.values["region"]["spec"])
+    assert "would remove spec.pause" in live.cluster.kubectl("replace", "-f", "-", stdin=json.dumps(manifest), status=1).stderr
+
+
 def editor_of_regions(live: LiveRegion, cleanup: ExitStack, group: str) -> ClusterClient:
     cleanup.callback(live.cluster.kubectl, "delete", "clusterrole,clusterrolebinding", group)
     live.cluster.kubectl("create", "clusterrole", group, "--verb=get,patch", "--resource=sovereignregions.rempart.dev")
@@ -197,6 +217,7 @@ def test_preview_reads_values_manifests_and_profiles(live: LiveRegion) -> None:
     assert "RP-303" in preview(edited("images", "released", to=[]))
     assert "would leave the region: acme" in preview(edited("exemptNamespaces", to=["acme"]))
     assert "may block traffic" in preview(edited("network", "egress", to=[]))
+    assert "would stop enforcing" in preview(edited("enforcement", to=REMOVED))
     assert "did you mean images" in preview(edited("imges", to={}), status=2)
     assert "would be held" in preview(with_value(live.api.get("HostingProfile", "own"), ("spec", "expires"), "2020-01-01T00:00:00Z"))
     assert live.region()["metadata"]["generation"] == generation
@@ -204,10 +225,13 @@ def test_preview_reads_values_manifests_and_profiles(live: LiveRegion) -> None:
 
 def test_uninstall_and_a_deleted_namespace_lose_no_key(live: LiveRegion) -> None:
     manifest = live.cluster.helm("get", "manifest", "rempart", "-n", NAMESPACE).stdout
+    assert "add -f or --reuse-values" in live.helm({"image": live.values["image"]}, status=1).stderr
+    assert "cannot be renamed" in live.helm(with_value(live.values, ("region", "name"), "paris"), status=1).stderr
     live.cluster.helm("uninstall", "rempart", "-n", NAMESPACE)
     live.cluster.kubectl("delete", "-f", "-", "--ignore-not-found", "--wait=false", stdin=manifest, status=1)
     live.wait("the programs to stop", lambda: not live.runner.containers)
     follow(live, "delete namespace", status=1)
+    assert "keep its present spec.hosting.locations[0].region." in live.helm(mistyped(live), status=1).stderr
     live.helm(live.values)
     live.wait_until_green()
     live.assert_unharmed()

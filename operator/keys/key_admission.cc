@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include <cctype>
 #include "operator/keys/key_service.h"
 
 namespace rempart::keys {
@@ -52,6 +53,25 @@ Status KeyService::CheckPod(RequestContext& context) {
   return {};
 }
 
+// Some clients take a 404 to mean that their data needs no encryption.
+Refusal KeyService::ExplainAbsentKey(const RequestContext& context, Refusal refusal) const {
+  kube::ObjectKey name{context.session->ns, context.key};
+  for (char& c : name.name) c = c == '_' ? '-' : static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const api::Language language = context.snapshot.language;
+  if (name.name != context.key && parts_.facts.keys.Get(name)) {
+    refusal.error = Error::Denied(api::Say(language, "the TenantKey is named {}: use that spelling",
+                                           "la TenantKey s'appelle {} : utilisez cette graphie", name.name));
+  } else if (!parts_.ring.KeysNamed(name).empty()) {
+    refusal = {Reason::kKeyDeleted,
+               Error::Denied(api::Say(
+                   language, "the TenantKey {} was deleted, but its key still exists: create it again",
+                   "la TenantKey {} a été supprimée, mais sa clé existe encore : recréez-la", name.ToString()))};
+  } else if (Status complete = options_.has_all_stores(); !complete) {
+    refusal.error = std::move(complete).error();
+  }
+  return refusal;
+}
+
 Status KeyService::CheckUse(RequestContext& context, const std::vector<api::KeyOperation>& needs) {
   const Session& session = *context.session;
   auto refusal = EvaluateUse(session, context.key, needs, context.snapshot, options_.rules);
@@ -62,6 +82,7 @@ Status KeyService::CheckUse(RequestContext& context, const std::vector<api::KeyO
     context.snapshot = *std::move(confirmed);
     refusal = EvaluateUse(session, context.key, needs, context.snapshot, options_.rules);
   }
+  if (refusal && refusal->reason == Reason::kNoSuchKey) refusal = ExplainAbsentKey(context, *std::move(refusal));
   if (refusal) return Fail(Refuse(context, *std::move(refusal)));
   return {};
 }

@@ -235,7 +235,7 @@ Result<Session> KeyService::Login(const std::string& jwt, const std::string& rol
     }
     return Fail(Refuse(context, *std::move(refusal)));
   }
-  auto session = parts_.sessions.Open(std::move(who));
+  auto session = parts_.sessions.Open(std::move(who), !options_.expire_sessions);
   if (!session && session.error().kind == ErrorKind::kDenied)
     return Fail(Refuse(context, {Reason::kLoginRefused, session.error()}));
   if (!session) return failed(session.error());
@@ -258,7 +258,7 @@ Result<Session> KeyService::LookUp(const Caller& caller) {
   return *context.session;
 }
 
-// A session lasts as long as the token that it was opened with, and nothing makes that longer.
+// A session's end is sealed into its token, so a renewal only reports what is left.
 Result<Session> KeyService::Renew(const Caller& caller, Duration /*wish*/) {
   RequestContext context(*this, caller, "renew");
   if (Status known = Authenticate(context); !known) return Fail(known.error());

@@ -54,6 +54,7 @@ struct KeyServiceOptions {
   std::string audience = "rempart-keys";  // required in login tokens
   Rules rules;
   std::chrono::milliseconds login_time{4'000};  // the timeout of a login
+  bool expire_sessions = false;                 // with their login token, and not only with their pod
   bool may_have_replicas = false;
   std::function<bool()> low_on_space = [] { return false; };             // the ledger's volume
   std::function<Status()> knows_destructions = [] { return Status(); };  // see DestructionController::CheckSynced
@@ -135,6 +136,7 @@ class KeyService final : public Operations {
   Status CheckReady() const;
   Status Authenticate(RequestContext& context);  // finds the session
   Status CheckPod(RequestContext& context);
+  Refusal ExplainAbsentKey(const RequestContext& context, Refusal refusal) const;
   Status CheckUse(RequestContext& context, const std::vector<api::KeyOperation>& needs);
   // Checks that the caller may use the key, `uses` times. `version`: the highest that the request names.
   Status Admit(RequestContext& context, const std::vector<api::KeyOperation>& needs, std::int64_t uses,

@@ -13,7 +13,7 @@
 
 namespace rempart::keys {
 
-inline constexpr Duration kMaxSession = std::chrono::hours(24);
+inline constexpr Duration kMaxSession = std::chrono::years(20);  // in effect, as long as its pod
 // Revocations are kept so much longer than their sessions, since the clock of another replica may be behind.
 inline constexpr Duration kMaxClockSkew = std::chrono::minutes(5);
 inline constexpr std::size_t kMaxRevokedPerPod = 1000;

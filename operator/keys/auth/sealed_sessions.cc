@@ -39,15 +39,15 @@ Status SealedSessions::CheckReady() const {
   return revocations_.Current();
 }
 
-Result<SessionPtr> SealedSessions::Open(Session who) {
+Result<SessionPtr> SealedSessions::Open(Session who, bool with_pod) {
   if (Status ready = CheckReady(); !ready) return Fail(std::move(ready).error());
   const auto random = secret_bytes_(kAccessorBytes);
   if (!random) return Fail(random.error());
   who.accessor = ToHex(*random);
   who.created = clock_.Now();
-  who.expires = std::min(who.expires, who.created + kMaxSession);
   if (who.expires <= who.created)
     return Fail(Error::Denied("the login token has expired: read the mounted token file again"));
+  who.expires = with_pod ? who.created + kMaxSession : std::min(who.expires, who.created + kSessionLease);
   const auto packed = PackSession(who);
   if (!packed) return Fail(packed.error());
 

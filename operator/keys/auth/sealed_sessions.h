@@ -32,9 +32,11 @@ class SealedSessions {
   // OK if logins and tokens can be served: Load has succeeded, and the revocations are current. Else kTransient.
   Status CheckReady() const;
 
-  // Gives `who` its token, accessor and creation time. `expires` is that of the login token; it is cut to kMaxSession.
+  // Gives `who` its token, accessor and creation time. `expires` is that of the login token. The session outlasts it
+  // only
+  // `with_pod`; otherwise it is cut to kSessionLease.
   // Errors: kDenied (it has expired already), kTransient, kInternal.
-  Result<SessionPtr> Open(Session who);
+  Result<SessionPtr> Open(Session who, bool with_pod = false);
   // Null if the token is not ours, has expired or was revoked. An error (kTransient, perhaps with http_status 429) says
   // nothing about the token. `peer` is the caller's IP address.
   Result<SessionPtr> Find(std::string_view token, const std::string& peer);

@@ -28,6 +28,9 @@
 
 namespace rempart::keys {
 
+// The most that clients are told of a session's remaining time. Some cannot set a timer for longer than 24 days.
+inline constexpr Duration kSessionLease = std::chrono::hours(24);
+
 struct Caller {
   std::string token;    // from Login; "" for none
   std::string peer;     // IP address that the request came from

@@ -44,7 +44,8 @@ Result<Duration> ReadIncrement(const VaultFields& fields) {
 }  // namespace
 
 std::int64_t VaultTokens::SecondsLeft(const Session& session) const {
-  return std::max<std::int64_t>(0, std::chrono::floor<seconds>(session.expires - clock_.Now()).count());
+  return std::max<std::int64_t>(
+      0, std::chrono::floor<seconds>(std::min(session.expires - clock_.Now(), kSessionLease)).count());
 }
 
 http::ServiceReply VaultTokens::Answer(const VaultRoute& route, const VaultBody& body, const Caller& caller,
@@ -136,10 +137,11 @@ http::ServiceReply VaultTokens::LookUp(const Caller& caller) const {
       [&](VaultObject& data) {
         data.Text("accessor", session->accessor);
         data.Number("creation_time", created.time_since_epoch().count());
-        data.Number("creation_ttl", std::chrono::round<seconds>(session->expires - session->created).count());
+        data.Number("creation_ttl",
+                    std::chrono::round<seconds>(std::min(session->expires - session->created, kSessionLease)).count());
         data.Text("display_name", "kubernetes-" + session->ns + "-" + session->service_account);
         data.Text("entity_id", session->service_account_uid);
-        data.Text("expire_time", FormatTime(session->expires));
+        data.Text("expire_time", FormatTime(std::min(session->expires, clock_.Now() + kSessionLease)));
         data.Number("explicit_max_ttl", 0);
         data.Text("id", session->token);
         data.Text("issue_time", FormatTime(session->created));

@@ -86,6 +86,7 @@ class KeysApp {
                  {.audience = options.audience,
                   .rules = options.rules,
                   .login_time = kLoginTime,
+                  .expire_sessions = options.expire_sessions,
                   // Another replica may have started since the last refresh.
                   .may_have_replicas = options.replica.has_value(),
                   .low_on_space = [this] { return archiver_.low_on_space(); },

@@ -14,7 +14,8 @@ namespace rempart {
 namespace {
 
 constexpr const char* kName = "rempart-keys";
-constexpr std::string_view kUsage = R"(Usage: rempart-keys serve|kms|prepare-token|check-hsm|restore-segment [OPTIONS]
+constexpr std::string_view kUsage =
+    R"(Usage: rempart-keys serve|kms|prepare-token|check-hsm|restore-segment|login [OPTIONS]
 
 The key service: creates and uses keys inside an HSM, for pods on the nodes of one sovereign region.
 
@@ -24,6 +25,7 @@ The key service: creates and uses keys inside an HSM, for pods on the nodes of o
   restore-segment
                  Replace a damaged or missing segment of the ledger; see rempart-keys restore-segment --help
   check-hsm      Try an HSM before you install Rempart on it; see rempart-keys check-hsm --help
+  login          Get a session token for an application, as its init container; see rempart-keys login --help
 
 To change SoftHSM's PIN or to move to another HSM, see --former-pin-file and --former-hsm of serve and kms.
 
@@ -72,6 +74,9 @@ void AddServing(CLI::App& app, KeysOptions& options) {
                "Accept a session token only from its pod's IP addresses (default true); set false if the network hides "
                "them (SNAT)")
       ->envname("REMPART_CHECK_ADDRESSES");
+  app.add_flag("--expire-sessions", options.expire_sessions,
+               "End a session when its login token expires, or after 24h; by default it lasts as long as its pod")
+      ->envname("REMPART_EXPIRE_SESSIONS");
   app.add_option("--state-dir", options.state_dir,
                  "Folder on a persistent volume for the ledger (audit log) and other state")
       ->envname("REMPART_STATE_DIR")

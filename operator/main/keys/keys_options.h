@@ -33,6 +33,7 @@ struct KeysOptions : DaemonOptions {
   std::optional<int> replica;  // its ordinal; without one, revocations are kept in the state folder
   std::chrono::milliseconds shutdown_delay{0};
   int max_connections = 2048;
+  bool expire_sessions = false;
   LedgerFlags ledger;
   ArchiveFlags archive;
 };

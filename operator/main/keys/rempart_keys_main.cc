@@ -6,6 +6,7 @@
 #include "operator/main/keys/keys_app.h"
 #include "operator/main/keys/keys_options.h"
 #include "operator/main/keys/kms_app.h"
+#include "operator/main/keys/login_command.h"
 #include "operator/main/keys/prepare_token.h"
 #include "operator/main/keys/restore_segment.h"
 #include "src/daemon/process.h"
@@ -17,6 +18,7 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "kms") return RunKms(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == kServeTokenMode) return RunServeToken(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "restore-segment") return RunRestoreSegment(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "login") return RunLogin(argc - 1, argv + 1);
   const auto parsed = ParseKeysOptions(argc, argv);
   if (!parsed.options) return parsed.Print();
   const KeysOptions& options = *parsed.options;

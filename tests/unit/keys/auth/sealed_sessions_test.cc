@@ -116,6 +116,9 @@ TEST(SessionToken, PacksEveryNameThatKubernetesAllows) {
 TEST_F(SealedSessionsTest, ExpiresWithTheLoginTokenAndWithinADay) {
   SealedSessions& sessions = Start();
   EXPECT_EQ(sessions.Open(Who("web-1", "acme", hours(10'000))).value()->expires, clock_.Now() + hours(24));
+  const std::string lasting = sessions.Open(Who("web-1", "acme", hours(1)), true).value()->token;
+  clock_.Advance(std::chrono::years(3));
+  EXPECT_TRUE(sessions.Find(lasting, "10.0.0.1").value()) << "only its pod's end ends it";
   EXPECT_EQ(sessions.Open(Who("web-1", "acme", seconds(0))).error().kind, ErrorKind::kDenied);
   const std::string token = sessions.Open(Who("web-1", "acme", seconds(10))).value()->token;
   clock_.Advance(seconds(9));

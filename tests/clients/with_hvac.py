@@ -30,13 +30,13 @@ def login(checks: Checks, service: Service) -> None:
     checks.that("without a token nobody is authenticated", not one.is_authenticated())
     answer = one.auth.kubernetes.login(role="web", jwt=service.jwt("friend"))
     auth = answer["auth"]
-    checks.that("a login gives a token that ends", auth["client_token"] != "" and 0 < auth["lease_duration"] <= 86400, auth)
+    checks.that("a login gives a lease of a day", auth["client_token"] != "" and auth["lease_duration"] == 86400, auth)
     checks.equal("the role is said back", auth["metadata"]["role"], "web")
     checks.that("the account is named", auth["metadata"]["service_account_name"] != "", auth)
     checks.that("the token is authenticated", one.is_authenticated())
 
     about = one.auth.token.lookup_self()["data"]
-    checks.that("a token's time is a whole number", type(about["ttl"]) is int and 0 < about["ttl"] <= about["creation_ttl"], about)
+    checks.that("a token's time is a whole number", type(about["ttl"]) is int and 86400 == about["ttl"] <= about["creation_ttl"], about)
     checks.equal("it is looked up by itself", about["id"], one.token)
     renewed = one.auth.token.renew_self(increment="10m")["auth"]
     checks.equal("renewing keeps the token", renewed["client_token"], one.token)

@@ -12,19 +12,22 @@ import (
 	"github.com/hashicorp/vault/api"
 )
 
+// A token lasts as long as its pod, and always reports this lease.
+const leaseSeconds = 86400
+
 func login(c *Checks, s Service) error {
 	client, secret, err := s.client("friend")
 	if err != nil {
 		return err
 	}
-	c.that("a login gives a token that ends and can be renewed", secret.Auth.LeaseDuration > 0 && secret.Auth.Renewable, secret.Auth)
+	c.that("a login gives a renewable lease of a day", secret.Auth.LeaseDuration == leaseSeconds && secret.Auth.Renewable, secret.Auth)
 	about, err := client.Auth().Token().LookupSelf()
 	if err != nil {
 		return err
 	}
 	ttl, isNumber := about.Data["ttl"].(json.Number) // External Secrets wants just this
 	seconds, err := ttl.Int64()
-	c.that("a token's time is a whole number", isNumber && err == nil && seconds > 0, about.Data)
+	c.that("a token's time is a whole number", isNumber && err == nil && seconds == leaseSeconds, about.Data)
 	c.that("its type is service", about.Data["type"] == "service", about.Data)
 
 	// Vault Agent renews each token at once, and again before it expires.

@@ -1,8 +1,8 @@
 // Drives a running key service as Go programs do: with Vault's own package, on which SOPS, Flux, External Secrets and the command lines
-// stand (api.go), and with the provider by which cosign signs (cosign.go). Building it takes minutes, so that it runs when named only:
-// hack/test clients/go.
+// stand (api.go), with the provider by which cosign signs (cosign.go), and with Vault's auto-unseal (unseal.go). Building it takes
+// minutes, so that it runs when named only: hack/test clients/go.
 //
-// Its arguments and its last line are those of ../run.py.
+// Its arguments and its last line are those of ../run.py. REMPART_KEYS_BIN is the path of rempart-keys.
 package main
 
 import (
@@ -73,7 +73,8 @@ func main() {
 	for _, one := range []struct {
 		name string
 		test func(*Checks, Service) error
-	}{{"api login", login}, {"api transit", transit}, {"api refusals", refusals}, {"api system", system}, {"cosign", cosign}} {
+	}{{"api login", login}, {"api transit", transit}, {"api refusals", refusals}, {"api system", system}, {"cosign", cosign},
+		{"auto-unseal", autoUnseal}} {
 		checks.part = one.name
 		err := one.test(checks, service)
 		checks.that("runs to its end", err == nil, err)

@@ -378,7 +378,7 @@ spec:
                       format: date-time
                       type: string
                     protection:
-                      description: Software or Hardware, as its PKCS#11 module says.
+                      description: Software or Hardware, as its PKCS#11 module says; or Wrapped.
                       maxLength: 32
                       type: string
                     publicKey:

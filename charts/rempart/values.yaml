@@ -69,7 +69,7 @@ keys:
   enabled: false
   # The SovereignRegion; the service runs on its nodes.
   region: ""
-  # More than 1 needs a network HSM (hsm.module).
+  # More than 1 needs a network HSM (hsm.module), or a root key (root).
   replicas: 1
   # Parallel or OrderedReady; Kubernetes cannot change it later. Default: Parallel, but an existing StatefulSet keeps its own.
   # With Argo CD and `helm template`, set Parallel before the first install.
@@ -93,6 +93,15 @@ keys:
     sessions: 0
     # Environment variables for the module: [{name: …, value: …}]
     env: []
+  # Instead of an HSM: keys are Kubernetes objects, wrapped by a root key in OVHcloud KMS, Scaleway Key Manager or an HSM (docs/wrapped-keys.md).
+  root:
+    uri: ""
+    # A Secret with the root key's credentials.
+    secretName: ""
+    # How long keys keep working while the root key is unavailable. Default: 24h.
+    grace: ""
+  # Earlier root keys: [{uri: …, secretName: …}]
+  formerRoots: []
   tls:
     # A Secret with tls.crt, tls.key and ca.crt. Default: generated once. Where helm cannot read the cluster, set this or issuerRef.
     secretName: ""

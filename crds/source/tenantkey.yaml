@@ -203,7 +203,7 @@ spec:
                     created: {type: string, format: date-time, description: When it was created.}
                     lastUsed: {type: string, format: date-time, description: 'When it was last used, updated once a minute. Unset if no use is known.'}
                     state: {type: string, maxLength: 32, description: Retired or Disabled. Unset if it can be used.}
-                    protection: {type: string, maxLength: 32, description: 'Software or Hardware, as its PKCS#11 module says.'}
+                    protection: {type: string, maxLength: 32, description: 'Software or Hardware, as its PKCS#11 module says; or Wrapped.'}
                     formerStore: {type: string, maxLength: 128, description: The former key store that has it. Unset for the current store.}
                     publicKey: {type: string, maxLength: 4096, description: 'Its public key in PEM, if it has one.'}
               minVersion:

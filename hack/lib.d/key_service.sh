@@ -62,7 +62,7 @@ write_program() {
   chmod +x "$1"
 }
 
-# write_service FOLDER [BUILD_DIR]: FOLDER/start becomes the service, which listens where KEYS_ADDRESS says; `FOLDER/jwt friend` prints that pod's
+# write_service FOLDER [BUILD_DIR [FLAG]]: FOLDER/start becomes the service, which listens where KEYS_ADDRESS says; `FOLDER/jwt friend` prints that pod's
 # token, and FOLDER/token one that has logged in. The HSM and the certificate are those of the folder above.
 write_service() {
   local above=${1%/*}
@@ -70,7 +70,7 @@ write_service() {
   write_program "$1/start" <<EOF
 exec env SOFTHSM2_CONF='$above/softhsm2.conf' KUBECONFIG='$KUBECONFIG' '${2:-$ROOT/build}/bin/rempart-keys' serve --region france \\
   --listen "\$KEYS_ADDRESS" --tls-cert-file '$above/ca.pem' --tls-key-file '$above/key.pem' --state-dir '$1/state' \\
-  --hsm-token rempart --hsm-pin-file '$above/pin' --metrics-addr 0 --health-addr 0
+  --hsm-token rempart --hsm-pin-file '$above/pin' --metrics-addr 0 --health-addr 0 ${3:+"${3@Q}"}
 EOF
   write_program "$1/jwt" <<EOF
 exec '$(command -v kubectl)' --kubeconfig '$KUBECONFIG' create token "\$1" -n acme --audience rempart-keys --duration 1h \\

@@ -17,6 +17,7 @@ constexpr const char* kHeartbeatProblem = "rempart.dev/problem";
 constexpr const char* kHeartbeatWarning = "rempart.dev/warning";
 constexpr const char* kHeartbeatCertificateExpires = "rempart.dev/certificate-expires";
 constexpr const char* kHeartbeatCertificateWarning = "rempart.dev/certificate-warning";
+constexpr const char* kHeartbeatRootCountries = "rempart.dev/root-countries";
 constexpr std::size_t kMaxHeartbeatName = 253, kMaxHeartbeatProblem = 512;
 constexpr std::int64_t kMaxHeartbeatSeconds = 600;
 
@@ -35,6 +36,7 @@ Result<Heartbeat> DecodeHeartbeat(kube::View lease) {
   read.problem = Printable(annotations[kHeartbeatProblem].Str(), kMaxHeartbeatProblem);
   read.warning = Printable(annotations[kHeartbeatWarning].Str(), kMaxHeartbeatProblem);
 
+  read.root_countries = Printable(annotations[kHeartbeatRootCountries].Str(), kMaxHeartbeatName);
   auto renewed = ParseTime(spec["renewTime"].Str());
   if (!renewed) return Fail(std::move(renewed).error().While("spec.renewTime"));
   const std::int64_t duration = spec["leaseDurationSeconds"].Int();
@@ -59,6 +61,7 @@ std::string EncodeHeartbeat(const Heartbeat& heartbeat, std::string_view holder)
   lease["metadata"]["labels"][std::string(kHeartbeatLabel)] = heartbeat.component;
   // Empty values are sent too. An apply cannot remove an annotation that a restore tool owns.
   lease["metadata"]["annotations"] = {{kHeartbeatRegion, heartbeat.region},
+                                      {kHeartbeatRootCountries, heartbeat.root_countries},
                                       {kHeartbeatProblem, Printable(heartbeat.problem, kMaxHeartbeatProblem)},
                                       {kHeartbeatWarning, Printable(heartbeat.warning, kMaxHeartbeatProblem)},
                                       {kHeartbeatCertificateExpires, text(heartbeat.certificate_expires)},

@@ -27,6 +27,7 @@ struct Heartbeat {
   std::string warning;  // what will stop it later, such as a failing archive; "" if nothing is known
   std::optional<WallTime> certificate_expires;  // the first of its TLS certificates to expire
   std::optional<WallTime> certificate_warning;  // from then on, a renewal is overdue
+  std::string root_countries{};  // of the providers that have its root keys, such as "FR" or "NL, unknown"
 
   // False also for a Lease from the future, which would stay fresh after its program died.
   bool IsFresh(WallTime now) const { return now < expires && renewed - now < expires - renewed; }

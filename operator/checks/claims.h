@@ -10,6 +10,7 @@ Verdict OperatorRunning(const Context& in);
 Verdict KeyServiceAvailable(const Context& in);
 // Returns the verdict to give while the key service is not available: what it last reported proves nothing then.
 std::optional<Verdict> WhyKeysAreStale(const Context& in);
+std::optional<Verdict> WhyRootIsNotLocal(const Context& in);
 Verdict KeyServiceNotAtRisk(const Context& in);
 Verdict ReceiverRunning(const Context& in);
 Verdict EvaluatorRunning(const Context& in);

@@ -73,6 +73,11 @@ Verdict ProgramAvailable(const Context& in, const Program& program) {
     if (is_installed && ready < installed->replicas)
       verdict.LeaveOut(
           in.Say("Unavailable replicas: {}.", "Répliques indisponibles : {}.", installed->replicas - ready));
+    if (is_installed && installed->replicas == 1 && program.component == "keys")
+      verdict.LeaveOut(in.Say(
+          "The key service has one replica: a drain stops all keys until a node in its volume's zone runs it again.",
+          "Le service de clés n'a qu'une réplique : un drain arrête toutes les clés, jusqu'à son redémarrage dans la "
+          "zone de son volume."));
     return verdict;
   }
   const auto& regions = in.facts.region_names;
@@ -128,6 +133,20 @@ std::optional<Verdict> WhyKeysAreStale(const Context& in) {
   const Verdict service = KeyServiceAvailable(in);
   if (service.holds()) return std::nullopt;
   return service.result() == CheckResult::kViolated ? Verdict::Unknown(service.message()) : service;
+}
+
+std::optional<Verdict> WhyRootIsNotLocal(const Context& in) {
+  for (const api::Heartbeat* one : HeartbeatsOf(in, "keys")) {
+    const std::string& countries = one->root_countries;
+    if (!WasFresh(in, *one) || countries.empty() || countries == in.status.country) continue;
+    if (countries == "unknown" || countries == in.status.country + ", unknown")
+      return Verdict::Unknown(in.Say("The URL of a root key does not show its country: see keys.root.",
+                                     "L'URL d'une clé racine n'indique pas son pays : voir keys.root."));
+    return Verdict::Violated(in.Say("A root key is outside {}. The countries of keys.root and keys.formerRoots: {}.",
+                                    "Une clé racine est hors de {}. Pays de keys.root et keys.formerRoots : {}.",
+                                    in.status.country, countries));
+  }
+  return std::nullopt;
 }
 
 Verdict KeyServiceNotAtRisk(const Context& in) {

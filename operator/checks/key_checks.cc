@@ -62,15 +62,21 @@ Verdict LocalKeys(const Context& in) {
   const Required evidence = in.RequireRules(kKeyClause);
   if (!evidence) return evidence.error();
   if (auto stale = WhyKeysAreStale(in)) return *std::move(stale);
+  if (auto foreign = WhyRootIsNotLocal(in)) return *std::move(foreign);
+  const bool wrapped = std::ranges::any_of(in.region.Own(in.facts.keys), &KeyFacts::wrapped);
   Verdict verdict = Verdict::Holds(
-      *evidence, in.Say("Keys are used inside the region's HSM, and only by pods on its nodes. Active keys: {}.",
-                        "Les clés sont utilisées dans le HSM de la région, et seulement par les pods de ses nœuds. "
-                        "Clés actives : {}.",
-                        active) +
-                     unusable);
+      *evidence, in.Say("Keys are used inside the region's {}, and only by pods on its nodes. Active keys: {}.{}",
+                        "Les clés sont utilisées dans le {} de la région, et seulement par les pods de ses nœuds. Clés "
+                        "actives : {}.{}",
+                        wrapped ? in.Say("key service", "service de clés") : "HSM", active, unusable));
   verdict.LeaveOut(
-      in.Say("The HSM itself was not inspected. With SoftHSM, whoever has a backup and the PIN has the keys.",
-             "Le HSM lui-même n'a pas été inspecté. Avec SoftHSM, une sauvegarde et le PIN donnent les clés."));
+      wrapped
+          ? in.Say("Wrapped keys are in no HSM, but in the service's memory. Whoever has etcd or its backups, and can "
+                   "use the root key, has them, also after their destruction.",
+                   "Les clés enveloppées ne sont pas dans un HSM, mais dans la mémoire du service. Qui a etcd ou ses "
+                   "sauvegardes, et l'usage de la clé racine, les détient, même après leur destruction.")
+          : in.Say("The HSM itself was not inspected. With SoftHSM, whoever has a backup and the PIN has the keys.",
+                   "Le HSM lui-même n'a pas été inspecté. Avec SoftHSM, une sauvegarde et le PIN donnent les clés."));
   if (auto open = WhyStoresAreOpen(in)) verdict.LeaveOut(*std::move(open));
   return verdict;
 }

@@ -58,7 +58,7 @@ Policy DeletionPolicyOf(const api::SovereignRegion& region) {
       {{"apiextensions.k8s.io",
         "customresourcedefinitions",
         "variables.old.metadata.name.matches('^(sovereignregions|tenantworkloads|tenantkeys|keydestructions|"
-        "hostingprofiles|nodeattestations|airlocks|releases|releaseapprovals)[.]rempart[.]dev$')",
+        "hostingprofiles|nodeattestations|airlocks|releases|releaseapprovals|wrappedkeys)[.]rempart[.]dev$')",
         {"deleting this CRD deletes all its objects, and the workloads, volumes or access to keys that depend on them. "
          "To uninstall Rempart, delete the regions first",
          "supprimer cette CRD supprime tous ses objets, ainsi que les charges, les volumes ou l'accès aux clés qui en "

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <array>
 
-#include "src/crypto/evp.h"
+#include "src/crypto/evp_scheme.h"
 #include "src/crypto/public_key.h"
 
 namespace rempart::crypto {
@@ -38,6 +38,8 @@ std::string ShortElement(char tag, std::string_view content) {
   return std::string{tag, static_cast<char>(content.size())}.append(content);
 }
 
+}  // namespace
+
 bool SetScheme(EVP_PKEY_CTX* context, const RsaScheme& scheme) {
   const bool pss = scheme.padding == RsaPadding::kPss;
   const int salt = scheme.salt_bytes ? static_cast<int>(*scheme.salt_bytes) : RSA_PSS_SALTLEN_AUTO;
@@ -46,7 +48,7 @@ bool SetScheme(EVP_PKEY_CTX* context, const RsaScheme& scheme) {
          (!pss || EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt) > 0);
 }
 
-}  // namespace
+const EVP_MD* EvpHash(Hash hash) { return FactsOf(hash).algorithm(); }
 
 std::size_t DigestBytes(Hash hash) { return static_cast<std::size_t>(EVP_MD_get_size(FactsOf(hash).algorithm())); }
 

@@ -169,7 +169,8 @@ TEST_F(KubectlTest, ShortNamesAndTheCategory) {
                                                              {"sovereignregions", "sr"},
                                                              {"supportaccesses", ""},
                                                              {"tenantkeys", "tk"},
-                                                             {"tenantworkloads", "tw"}}));
+                                                             {"tenantworkloads", "tw"},
+                                                             {"wrappedkeys", ""}}));
   Create(MakeWorkload(ns_, "web", region_));
   Create(MakeProfile(id_, id_));
   EXPECT_THAT(Lines(Kubectl({"get", "rempart", "-n", ns_, "-o", "name"})),

@@ -22,7 +22,7 @@ def key_command(cluster: RealCluster, *arguments: object, says: str = "") -> Res
     return wait_until(f"key {arguments[0]}", answered, POD_TIMEOUT, retry=(AssertionError,), interval=1)
 
 
-def test_restore_of_an_old_backup_is_undone(cluster: RealCluster, api: Api, tenant: Tenant, work: Path) -> None:
+def test_restore_of_an_old_backup_drops_no_key(cluster: RealCluster, tenant: Tenant, work: Path) -> None:
     key_command(cluster, "backup", "--out", work / "old.backup")
     tenant.create_key("payments", "web")
     tenant.deploy("web", keys=["payments"])
@@ -30,11 +30,8 @@ def test_restore_of_an_old_backup_is_undone(cluster: RealCluster, api: Api, tena
     assert f"{tenant.name}/payments" in cluster.rempart("key", "backup", "--verify", work / "old.backup", status=1).stderr
 
     cluster.rempart("key", "restore", work / "old.backup", "--force")
-    api.wait_for_condition("TenantKey", "payments", "Ready", tenant.name, reason="KeyMissing")
-    cluster.rempart("key", "restore", "--undo")
+    key_command(cluster, "restore", "--undo")
     assert tenant.decrypt("web", "payments", ciphertext) == "secret"
-    cluster.rempart("key", "backup", "--replaced", "--out", work)
-    assert len(list(work.glob("replaced-token-*.backup"))) >= 2
 
 
 def test_backup_is_refused_until_the_service_has_its_pin(cluster: RealCluster, api: Api, installation: Installation, tenant: Tenant,
@@ -51,6 +48,6 @@ def test_backup_is_refused_until_the_service_has_its_pin(cluster: RealCluster, a
     installation.upgrade("--set", "keys.hsm.pinSecretName=new-pin")
     key_command(cluster, "restore", backup, says="does not open with the key service's PIN")
 
-    installation.upgrade("--wait=false")
-    key_command(cluster, "restore", backup, "--force")
+    installation.upgrade("--set", "keys.hsm.formerPinSecretNames={new-pin}")
+    key_command(cluster, "restore", backup)
     assert tenant.decrypt("web", "payments", ciphertext) == "secret"

@@ -126,8 +126,14 @@ Parallel
 {{- fail (printf "%s: the key service has port 8200 for its clients: take another one" $value) -}}
 {{- end -}}
 {{- end -}}
-{{- if and (gt (int .replicas) 1) (not .hsm.module) -}}
-{{- fail "keys.replicas: the embedded SoftHSM keeps its keys on one pod's volume, so each replica would have different keys. Keep 1 replica, or set keys.hsm.module to the module of a network HSM" -}}
+{{- if and (gt (int .replicas) 1) (not .hsm.module) (not (.root).uri) -}}
+{{- fail "keys.replicas: the embedded SoftHSM keeps its keys on one pod's volume, so each replica would have different keys. Keep 1 replica, or set keys.hsm.module to the module of a network HSM, or set keys.root" -}}
+{{- end -}}
+{{- if and (.root).uri .hsm.module -}}
+{{- fail "keys.root: it replaces keys.hsm.module. Move that HSM to keys.hsm.former" -}}
+{{- end -}}
+{{- if ne (empty (.root).uri) (empty (.root).secretName) -}}
+{{- fail "keys.root: set both uri and secretName; see docs/wrapped-keys.md" -}}
 {{- end -}}
 {{- if and .hsm.module (not .hsm.pinSecretName) -}}
 {{- /* An installation that already uses the chart's Secret with its HSM goes on. A PIN that was generated for SoftHSM does not count. */ -}}

@@ -38,6 +38,11 @@ rules:
 - apiGroups: [rempart.dev]
   resources: [tenantkeys]
   verbs: [get]
+{{- if or (.root).uri .formerRoots }}
+- apiGroups: [rempart.dev]
+  resources: [wrappedkeys]
+  verbs: [get, list, create, delete]
+{{- end }}
 # Who may take a backup or export the ledger.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]

@@ -2,7 +2,7 @@
 {{- if .enabled }}
 {{- $name := include "rempart.keys" $ }}
 {{- $ns := $.Release.Namespace }}
-{{- $embedded := not .hsm.module }}
+{{- $embedded := not (or .hsm.module (.root).uri) }}
 {{- /* SoftHSM's token may be on the volume from before the move. This is skipped where the admin configures SoftHSM. */}}
 {{- $moved := not (or $embedded (contains "softhsm" .hsm.module) (contains "SOFTHSM2_CONF" (toJson .hsm.env))) }}
 {{- $formerPins := .hsm.formerPinSecretNames | default list }}
@@ -11,6 +11,10 @@
 {{- $storeSecrets := dict }}
 {{- range $i, $secret := $formerPins }}{{ $_ := set $storeSecrets (printf "former-pin-%d" $i) $secret }}{{ end }}
 {{- range $i, $hsm := .hsm.former }}{{ $_ := set $storeSecrets (printf "former-hsm-%d" $i) .pinSecretName }}{{ end }}
+{{- $roots := dict }}
+{{- if (.root).uri }}{{ $_ := set $roots "root" .root }}{{ end }}
+{{- range $i, $root := .formerRoots }}{{ $_ := set $roots (printf "former-root-%d" $i) $root }}{{ end }}
+{{- range $volume, $root := $roots }}{{ $_ := set $storeSecrets $volume .secretName }}{{ end }}
 {{- $several := gt (int .replicas) 1 }}
 {{- $archive := .ledger.archive }}
 {{- $resources := .resources }}
@@ -177,6 +181,13 @@ spec:
         {{- end }}
         {{- range $i, $hsm := .hsm.former }}
         - {{ printf "--former-hsm=pkcs11:token=%s?module-path=%s&pin-source=/etc/rempart-keys/former-hsm-%d/pin&x-iv=%s&x-reserved=%s" .token .module $i (.iv | default "ours") (.reserved | default "" | urlquery | replace "+" "%20") | quote }}
+        {{- end }}
+        {{- range $volume, $root := $roots }}
+        {{- $secret := printf (hasPrefix "pkcs11:" .uri | ternary "&pin-source=/etc/rempart-keys/%s/pin" "?credentials-dir=/etc/rempart-keys/%s") $volume }}
+        - {{ printf "--%s=%s%s" (eq $volume "root" | ternary "root" "former-root") .uri $secret | quote }}
+        {{- end }}
+        {{- with (.root).grace }}
+        - --root-grace={{ . }}
         {{- end }}
         {{- with .hsm.pinRetry }}
         - --hsm-pin-retry={{ int . }}

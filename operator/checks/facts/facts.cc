@@ -146,8 +146,11 @@ WorkloadFacts ReadWorkloadFacts(kube::View workload) {
 KeyFacts ReadKeyFacts(kube::View key) {
   const kube::View status = key["status"], reason = FindCondition(status, "Ready")["reason"];
   std::set<std::int64_t> software;
+  bool wrapped = false;
   status["versions"].ForEachElement([&](kube::View version) {
-    if (version["protection"].Str() == "Software") software.insert(version["version"].Int());
+    const std::string_view protection = version["protection"].Str();
+    wrapped = wrapped || protection == "Wrapped";
+    if (protection == "Software" || protection == "Wrapped") software.insert(version["version"].Int());
   });
   return {ShownText(key["metadata"]["namespace"]),
           ShownText(key["metadata"]["name"]),
@@ -159,7 +162,8 @@ KeyFacts ReadKeyFacts(kube::View key) {
           reason.Str().ends_with("KeyMissing"),  // also FormerKeyMissing and OlderKeyMissing
           ShownText(reason),
           status["latestVersion"].Int() > 0,
-          api::VersionRanges(software)};
+          api::VersionRanges(software),
+          wrapped};
 }
 
 std::optional<SiteFacts> ReadSiteFacts(kube::View attestation) {

@@ -48,6 +48,7 @@ struct KeyFacts {
   std::string reason{};   // of Ready
   bool has_served = false;
   std::string in_software{};  // versions, such as "1-3"
+  bool wrapped = false;       // a version is in the wrapped store
 };
 struct DestructionFacts {
   std::string key, region, requested_by, approved_by, phase;  // key: NAMESPACE/NAME

@@ -171,6 +171,10 @@ std::string Summary(const Setup& setup, const ClusterInventory& inventory, bool 
     text +=
         "warning: the key service needs a volume, and the cluster has no default StorageClass: set "
         "keys.storage.className\n";
+  if (setup.keys)
+    text +=
+        "note: the key service has one replica, so a drain stops all keys until a node in its volume's zone runs it "
+        "again. For two, see docs/wrapped-keys.md\n";
   if (setup.airlock && setup.airlock->quorum == 1)
     text += "warning: one person can approve a release. To require two, give --approver twice\n";
   if (file == "-") return text;

@@ -28,7 +28,7 @@ namespace {
 
 std::string DescribeBackup(const keys::TokenBackup& backup) {
   return fmt::format("region {}, token {}, {} objects, taken at {}", Printable(backup.region, 100),
-                     Printable(backup.label, 100), keys::CountTokenObjects(backup.files), FormatTime(backup.created));
+                     Printable(backup.label, 200), keys::CountTokenObjects(backup.files), FormatTime(backup.created));
 }
 
 // Returns "" if there are no `keys`, which is a JSON array of texts.
@@ -92,6 +92,9 @@ CommandResult TakeBackup(const KeyArguments& arguments, KeyServiceClient& client
                   "the PIN in another place.\n",
                   file, DescribeBackup(*backup), digest),
       refusal, refusal.empty() ? 0 : 1};
+  if (backup->wrapped())
+    result.output = fmt::format("wrote {}: {}\nsha256:{}\nThe backup is useless without its root key{}.\n", file,
+                                DescribeBackup(*backup), digest, backup->former.empty() ? "" : ", and SoftHSM's PIN");
   if (!backup->inventory) return result;
   // An older key service has no such route, and no alert that waits for this.
   if (const auto noted = client.Call(client.First(), "saved", {{"sha256", digest}});
@@ -117,6 +120,7 @@ Result<Json> UploadBackup(KeyServiceClient& client, std::string_view route, Json
 
 struct BackupFile {
   std::string bytes, description;
+  bool wrapped = false;
 };
 
 Result<BackupFile> ReadBackupFile(const std::string& file) {
@@ -124,7 +128,7 @@ Result<BackupFile> ReadBackupFile(const std::string& file) {
   if (!bytes) return Fail(std::move(bytes).error());
   auto backup = keys::DecodeBackup(*bytes);
   if (!backup) return Fail(std::move(backup).error().While(file));
-  return BackupFile{*std::move(bytes), DescribeBackup(*backup)};
+  return BackupFile{*std::move(bytes), DescribeBackup(*backup), backup->wrapped()};
 }
 
 CommandResult VerifyBackup(const std::string& file, KeyServiceClient& client) {
@@ -134,8 +138,9 @@ CommandResult VerifyBackup(const std::string& file, KeyServiceClient& client) {
   if (!ValueAt(*report, {"missing"}).is_array())
     return Unusable("the key service did not confirm the check: see its log");
   const std::string missing = ListKeysUnder("error: the backup lacks keys", ValueAt(*report, {"missing"}));
-  return {fmt::format("{}: {}\nIt opens with the key service's PIN. Key versions that work: {}.\n{}{}", file,
-                      backup->description, CompactJson(ValueAt(*report, {"versions"})),
+  return {fmt::format("{}: {}\nIt opens with the key service's {}. Key versions that work: {}.\n{}{}", file,
+                      backup->description, backup->wrapped ? "root key" : "PIN",
+                      CompactJson(ValueAt(*report, {"versions"})),
                       missing.empty() ? "It has every key of the region.\n" : "",
                       ListKeysUnder("It also holds destroyed keys", ValueAt(*report, {"destroyed"}))),
           missing, missing.empty() ? 0 : 1};
@@ -199,7 +204,7 @@ CommandResult DescribeRestore(const std::string& what, const Json& answer) {
   if (const Json* stores = FindMember(answer, "stores")) {
     return {fmt::format(
         "restoring {}\n{}{}{}The key service restarts now, and keeps its keys and its ledger.\n", what,
-        stores->empty() ? "No further key store is needed.\n"
+        stores->empty() ? "Its keys are in the present key stores.\n"
                         : ListKeysUnder("It adds these former key stores", *stores),
         ListKeysUnder("These keys are still missing; restore another backup too", ValueAt(answer, {"missing"})),
         ListKeysUnder("It holds destroyed keys, which stay unusable", ValueAt(answer, {"destroyed"})))};

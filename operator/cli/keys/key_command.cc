@@ -44,7 +44,7 @@ CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments) {
     command->footer("Exit status: 0 confirmed by the key service, 1 stored but not confirmed, 2 nothing changed.");
   }
 
-  auto* backup = add("backup", "Back up the embedded SoftHSM's token to a file, without the PIN");
+  auto* backup = add("backup", "Back up SoftHSM or the wrapped store to a file, without the PIN or root key");
   AddBackupOptions(*backup, arguments);
   auto* restore = add("restore", "Add the keys of a backup, and restart the key service");
   AddRestoreOptions(*restore, arguments);

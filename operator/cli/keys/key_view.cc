@@ -40,7 +40,9 @@ Json SummarizeKey(const Json& key) {
   for (Json& version : versions) {
     if (!version.is_object()) continue;
     version.emplace("state", "Active");
-    if (MemberText(version, "protection") == "Software") in_software.push_back(ValueAt(version, {"version"}));
+    if (const std::string protection = MemberText(version, "protection");
+        protection == "Software" || protection == "Wrapped")
+      in_software.push_back(ValueAt(version, {"version"}));
     if (MemberText(version, "lastUsed") > TextOrEmpty(last_used)) last_used = version["lastUsed"];
   }
   Json summary = {{"namespace", ValueAt(key, {"metadata", "namespace"})},

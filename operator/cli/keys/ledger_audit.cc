@@ -71,20 +71,21 @@ LedgerAudit AuditLedgers(const LedgerInventory& inventory, const std::vector<cry
                          const std::vector<keys::LedgerHead>& kept, std::optional<int> only) {
   using Answer = keys::LedgerVerdict::Answer;
   LedgerAudit audit{.current = keys::VerifyReplicas(inventory.copies, public_keys, kept, only)};
+  // Only replica 0's ledger has the endorsements of a restore: those of other replicas, and of a ledger that ran
+  // between the loss of a volume and the restore.
+  std::vector<crypto::PublicKey> trusted = public_keys;
+  for (const auto& [replica, verdict] : audit.current.ledgers)
+    if (verdict.signed_up_to) std::ranges::copy(verdict.signed_up_to->endorsed, std::back_inserter(trusted));
+  if (audit.current.answer != Answer::kProven && audit.current.ledgers.size() > 1 &&
+      trusted.size() > public_keys.size())
+    audit.current = keys::VerifyReplicas(inventory.copies, trusted, kept, only);
+  for (std::size_t i = public_keys.size(); i < trusted.size(); ++i)
+    audit.current.ledgers.begin()->second.notes.push_back("the given key endorses the ledger key " + trusted[i].id());
   audit.answer = audit.current.answer;
   const auto add = [&](Answer answer) {
     if (answer != Answer::kProven && audit.answer != Answer::kNotProven) audit.answer = answer;
   };
   const auto is_wanted = [&](std::optional<int> replica) { return !only || !replica || replica == only; };
-  // A ledger that ran between the loss of a volume and the restore was endorsed only afterwards.
-  std::vector<crypto::PublicKey> trusted = public_keys;
-  for (auto& [replica, verdict] : audit.current.ledgers) {
-    if (!verdict.signed_up_to) continue;
-    for (const crypto::PublicKey& key : verdict.signed_up_to->endorsed) {
-      trusted.push_back(key);
-      verdict.notes.push_back("the given key endorses the ledger key " + key.id());
-    }
-  }
   for (const FormerLedger& former : inventory.former) {
     if (!is_wanted(former.replica)) continue;
     audit.former.push_back({former.folder, former.replica, keys::VerifyLedger(former.copies, trusted, {})});

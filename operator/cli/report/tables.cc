@@ -35,7 +35,9 @@ void WriteKeys(const std::vector<const checks::KeyFacts*>& keys, ReportPage& pag
     rows.push_back(
         {key->ns + "/" + key->name, key->algorithm, key->state, fmt::format("{}", key->uses), key->in_software});
   if (rows.empty()) return;
-  page.Section(page.Say("Keys in the region's HSM", "Clés, détenues dans le HSM de la région"));
+  page.Section(std::ranges::any_of(keys, &checks::KeyFacts::wrapped)
+                   ? page.Say("Keys, wrapped by a root key", "Clés, enveloppées par une clé racine")
+                   : page.Say("Keys in the region's HSM", "Clés, détenues dans le HSM de la région"));
   page.Table({page.Say("Key", "Clé"), page.Say("Algorithm", "Algorithme"), page.Say("State", "État"),
               page.Say("Uses", "Utilisations"), page.Say("Versions in software", "Versions logicielles")},
              rows);

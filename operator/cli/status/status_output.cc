@@ -103,7 +103,7 @@ void Checks(const checks::Verdicts& verdicts, Lines& page) {
   if (!off.empty()) page.Line(label, fmt::format("not configured: {}", fmt::join(off, ", ")));
   label = "left out";
   std::set<std::string_view> printed;
-  for (const char* id : {"namespaces", "placement"})
+  for (const char* id : {"namespaces", "placement", "key-service"})
     for (const std::string& sentence : checks::VerdictOf(verdicts, id).left_out())
       if (printed.insert(sentence).second) page.Line(std::exchange(label, ""), sentence);
 }

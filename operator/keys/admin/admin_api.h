@@ -47,6 +47,9 @@ struct AdminDeps {
   std::function<Result<std::set<std::string>>(const TokenBackup&)> open_backup;
   // Has that token's ledger key endorse the current one; with `mutual`, also the reverse. One call at a time.
   std::function<Status(const TokenBackup&, bool mutual)> endorse;
+  std::function<Result<std::vector<TokenBackup>>()> export_wrapped = [] { return std::vector<TokenBackup>(); };
+  // Creates these tenants' keys of a wrapped store's backup. One call at a time.
+  std::function<Status(const TokenBackup&, const std::set<std::string>& labels)> import_wrapped;
   std::function<std::optional<WallTime>(const std::string& ns)> namespace_created;  // nothing: no such namespace
   std::function<std::vector<int>()> replicas;                                       // ordinals; may be empty
   std::function<void()> restart;  // asks the service to stop and start again; returns at once

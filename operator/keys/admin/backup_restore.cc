@@ -84,9 +84,14 @@ Result<BackupReport> BackupService::Merge(std::string_view bytes, const TokenBac
 
   const ExpectedKeys expected = ExpectedWith(backup);
   for (const OpenedToken& one : opened.tokens) {
-    const bool adds = !LabelsAddedTo(present, one.labels, expected).empty();
+    const std::set<std::string> added = LabelsAddedTo(present, one.labels, expected);
     present.insert(one.labels.begin(), one.labels.end());
-    if (!adds || (*replaces && one.token == &backup)) continue;
+    if (added.empty() || (*replaces && one.token == &backup)) continue;
+    if (one.token->wrapped()) {
+      done = WithProgress(progress, [&] { return deps_.import_wrapped(*one.token, added); });
+      if (!done) return Fail(std::move(done).error());
+      continue;
+    }
     if (stores.size() + report.stores.size() >= kMaxStores)
       return Fail(Error::Conflict(
           fmt::format("the service has {} key stores: remove one that `kubectl rempart key stores` shows as not needed",
@@ -175,7 +180,7 @@ Status BackupService::RemoveStores(const std::vector<std::string>& names, bool f
     if (store->folder.empty())
       return Fail(
           Error::Conflict("this store is not on the key service's volume: remove it from the chart value "
-                          "keys.hsm.former (--former-hsm)"));
+                          "keys.hsm.former or keys.formerRoots"));
     folders.push_back(store->folder);
     stores.erase(store);
   }

@@ -57,6 +57,9 @@ Result<TokenBackup> BackupService::ReadTokens(const std::vector<StoreContent>& s
     }
     tokens.push_back(ReadStableToken(options_.token_folder + "/" + folders->front(), options_.token_label, progress));
   }
+  auto wrapped = WithProgress(progress, deps_.export_wrapped);
+  if (!wrapped) return Fail(std::move(wrapped).error());
+  std::ranges::move(*wrapped, std::back_inserter(tokens));
   for (const StoreContent& store : stores) {
     const std::string label = store.folder.empty() ? "" : TokenLabelIn(store.folder);
     if (!label.empty()) tokens.push_back(ReadStableToken(store.folder, label, progress));
@@ -94,7 +97,8 @@ std::set<std::string> BackupService::LabelsInVendorHsms(const std::vector<StoreC
   std::set<std::string> labels;
   for (const StoreContent& store : stores) {
     const bool covered = store.name.empty() ? options_.embedded_hsm : !store.folder.empty();
-    if (!covered && store.labels) labels.insert(store.labels->begin(), store.labels->end());
+    if (!covered && store.labels && store.protection != pkcs11::kWrapped)
+      labels.insert(store.labels->begin(), store.labels->end());
   }
   return labels;
 }
@@ -105,8 +109,8 @@ Result<std::string> BackupService::Take(bool force, const Progress& progress) {
   ExpectedKeys expected;
   const auto stores = WithProgress(progress, deps_.stores);
   deps_.while_unchanged([&] {
+    expected = deps_.expected_keys();  // first, since other replicas may create wrapped keys meanwhile
     backup = ReadTokens(stores, progress);
-    expected = deps_.expected_keys();
   });
   if (!backup) return Fail(std::move(backup).error());
   // The copy is listed, not the HSM, which keeps keys in memory after their files are lost.

@@ -74,7 +74,8 @@ Status DecodeToken(const Json& json, TokenBackup& token) {
     token.files.emplace(name, *std::move(content));
   }
   if (TokenChecksum(token.files) != MemberText(json, "sha256")) return BadBackup("its checksum does not match");
-  if (!HoldsToken(token.files, token.label)) return BadBackup("it does not contain the token that it names");
+  if (!token.wrapped() && !HoldsToken(token.files, token.label))
+    return BadBackup("it does not contain the token that it names");
   return {};
 }
 
@@ -147,7 +148,7 @@ std::string TokenChecksum(const TokenContent& files) {
 Result<std::string> EncodeBackup(const TokenBackup& backup) {
   Json json = EncodeToken(backup);
   json.update({{"kind", kBackupKind},
-               {"version", backup.former.empty() ? kBackupVersion : kVersionWithStores},
+               {"version", backup.former.empty() && !backup.wrapped() ? kBackupVersion : kVersionWithStores},
                {"region", backup.region},
                {"created", FormatTime(backup.created)}});
   std::size_t files = backup.files.size();

@@ -28,6 +28,9 @@ struct KeyInventory {
   bool operator==(const KeyInventory&) const = default;
 };
 
+// TokenBackup::folder of the wrapped store. Its label is the root, and its files are the objects.
+inline constexpr char kWrappedFolder[] = "wrapped-keys";
+
 struct TokenBackup {
   std::string region, label;
   WallTime created{};
@@ -38,6 +41,7 @@ struct TokenBackup {
   // The tokens of former key stores, with only label, folder and files. The inventory covers them too.
   std::vector<TokenBackup> former{};
   std::string endorsements{};  // a JSON list, or ""; see ledger_endorsement.h
+  bool wrapped() const { return folder == kWrappedFolder; }
   bool operator==(const TokenBackup&) const = default;
 };
 

@@ -97,6 +97,12 @@ Result<std::string> KeyEraser::Certify(const kube::ObjectKey& name, const Destru
                          .waiting_period = std::chrono::floor<std::chrono::seconds>(record.period),
                          .token = token_label_,
                          .replica = replica_};
+  if (token_.Limits().protection == pkcs11::kWrapped) {
+    destroyed.token = "wrapped store";
+    destroyed.limits +=
+        " The key was in no HSM: it was used in the service's memory, and etcd and its backups can hold it until every "
+        "root key that wrapped it is destroyed.";
+  }
   for (const KeyLabel& label : InCertificateOrder(record)) {
     const std::string text = ToText(label);
     const auto pem = record.public_keys.find(text);

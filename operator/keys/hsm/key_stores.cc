@@ -62,8 +62,11 @@ Status KeyStores::CheckComplete() const {
 }
 
 std::string KeyStores::Warning() {
-  const Status complete = CheckComplete();
-  return complete ? current_.Warning() : complete.error().message;
+  if (const Status complete = CheckComplete(); !complete) return complete.error().message;
+  std::string warning = current_.Warning();
+  for (const FormerStore& store : Former())
+    if (warning.empty() && store.token) warning = (*store.token)->Warning();
+  return warning;
 }
 
 std::vector<StoreContent> KeyStores::Contents(const std::string& prefix) {

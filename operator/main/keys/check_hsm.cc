@@ -53,6 +53,50 @@ int CheckHsm(const pkcs11::TokenOptions& options, const std::string& pin_file, C
   return passed ? 0 : 1;
 }
 
+// The HSM is opened here, and not in a child process, so that it can create the key.
+Result<keys::Root> OpenRootToCheck(const std::string& uri, bool create, Clock& clock) {
+  auto root = MakeRoot(uri, "");
+  auto address = ParseTokenUri(uri);
+  if (!root || !address) return root && create ? Fail(Error::Invalid("--create-root: use the provider's tools")) : root;
+  address->options.spare_last_pin_try = true;
+  auto pin = keys::ReadPinFile(address->pin_files.front());
+  auto opened = pin ? pkcs11::OpenToken(address->options, *std::move(pin), clock) : Fail(pin.error());
+  if (!opened) return Fail(opened.error());
+  const keys::TokenPtr token = *std::move(opened);
+  const Status made = create ? token->Make(address->object, pkcs11::KeyType::kAes256) : Status();
+  if (!made && made.error().kind != ErrorKind::kConflict) return Fail(made.error());
+  root->key = keys::HsmRootKey(address->object, [token] { return token; });
+  return root;
+}
+
+int CheckRootKey(const std::string& uri, bool create, Clock& clock) {
+  const auto step = [](const char* subject, const auto& result, const std::string& detail) {
+    std::printf("%-8s %-12s %s\n", result ? "ok" : "FAILED", subject,
+                (result ? detail : result.error().message).c_str());
+    return result.has_value();
+  };
+  const auto root = OpenRootToCheck(uri, create, clock);
+  bool passed = step("state", root ? root->key->CheckEnabled() : Fail(root.error()), "the root key is enabled");
+  if (passed) {
+    const std::string text(32, 'x');
+    const auto sealed = root->key->Wrap(text, "rempart-check");
+    auto opened = sealed ? root->key->Unwrap(*sealed, "rempart-check") : Fail(sealed.error());
+    if (opened && opened->view() != text) opened = Fail(Error::Invalid("it decrypts to other bytes"));
+    passed = step("encryption", opened, "it encrypts and decrypts");
+    if (passed) {
+      const auto wrong = root->key->Unwrap(*sealed, "rempart-other");
+      const Error error = wrong ? Error::Internal("it ignores associated data") : wrong.error();
+      passed = step("binding", error.kind == ErrorKind::kInvalid ? Status() : Fail(error),
+                    "it refuses other associated data");
+    }
+    if (!root->country.empty())
+      std::printf("%-8s %-12s %s, by its URL\n", root->country == "unknown" ? "limited" : "ok", "country",
+                  root->country.c_str());
+  }
+  std::printf("\n%s with this root key\n", passed ? "passed: Rempart works" : "failed: Rempart does not work");
+  return passed ? 0 : 1;
+}
+
 }  // namespace
 
 int RunCheckHsm(int argc, const char* const* argv) {
@@ -61,6 +105,10 @@ int RunCheckHsm(int argc, const char* const* argv) {
   CLI::App app(kAboutCheckHsm, "rempart-keys check-hsm");
   PrepareCommandLine(app);
   AddHsmFlags(app, options, pin_file, deadline);
+  std::string root;
+  bool create = false;
+  app.add_option("--root", root, "Instead, try this root key of the wrapped store")->envname("REMPART_ROOT");
+  app.add_flag("--create-root", create, "First create that key in its HSM, unless it exists")->needs("--root");
   if (const auto end = ParseCommandLine(app, argc, argv)) {
     std::fputs(end->text.c_str(), end->exit_code == 0 ? stdout : stderr);
     return end->exit_code;
@@ -70,8 +118,9 @@ int RunCheckHsm(int argc, const char* const* argv) {
     return 2;
   }
   // After a first Ctrl-C the check goes on for a while, which usually lets it clean up.
-  RunProcess(log::Level::kError, log::Format::kConsole,
-             [&](Clock& clock, Random&, const std::stop_token&) { return CheckHsm(options, pin_file, clock); });
+  RunProcess(log::Level::kError, log::Format::kConsole, [&](Clock& clock, Random&, const std::stop_token&) {
+    return root.empty() ? CheckHsm(options, pin_file, clock) : CheckRootKey(root, create, clock);
+  });
 }
 
 }  // namespace rempart

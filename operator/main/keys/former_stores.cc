@@ -153,6 +153,17 @@ int RunServeToken(int argc, const char* const* argv) {
   });
 }
 
+Result<keys::Root> MakeRoot(const std::string& uri, const std::string& state_dir, int pin_retry) {
+  if (!uri.starts_with("pkcs11:")) return keys::CloudRoot(uri, http::MakeClient);
+  auto address = ParseTokenUri(uri);
+  if (!address) return Fail(std::move(address).error());
+  if (address->object.empty()) return Fail(Error::Invalid("name the root key, as in pkcs11:token=LABEL;object=KEY?…"));
+  address->options.pin_retry = pin_retry;
+  return keys::Root{
+      fmt::format("pkcs11:token={};object={}", address->options.label, address->object), "",
+      keys::HsmRootKey(address->object, [address = *address, state_dir] { return OpenInChild(address, state_dir); })};
+}
+
 void AddFormerHsms(const FormerFlags& flags, const pkcs11::TokenOptions& current, const std::string& state_dir,
                    keys::KeyStores& stores) {
   const auto identity = [](const pkcs11::TokenOptions& one) { return std::tie(one.module, one.label, one.reserved); };

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 #include "operator/keys/hsm/key_stores.h"
+#include "operator/keys/wrapped/root_key.h"
 
 namespace CLI {
 class App;
@@ -32,6 +33,9 @@ Result<TokenAddress> ParseTokenUri(std::string_view uri);
 
 // A PIN that a vendor's HSM refuses is noted in `state_dir`, and is not sent again.
 Result<keys::TokenPtr> OpenInChild(const TokenAddress& address, const std::string& state_dir);
+
+// `uri` is for CloudRoot, or a PKCS#11 URI with `object`. Calls nothing yet. Errors: kInvalid.
+Result<keys::Root> MakeRoot(const std::string& uri, const std::string& state_dir, int pin_retry = 0);
 
 // Adds the stores of --former-hsm, except one that is the `current` token.
 void AddFormerHsms(const FormerFlags& flags, const pkcs11::TokenOptions& current, const std::string& state_dir,

@@ -66,7 +66,7 @@ class KeysApp {
         archiver_(archiver),
         metrics_(metrics),
         facts_(region_, clock),
-        stores_(options, clock),
+        stores_(options, api_, clock),
         ring_(hsm_, region_, clock,
               [this](const keys::KeyLabel& label, bool present) { NoteVersion(label, present ? "" : "key-missing"); }),
         resolver_(facts_, ring_, api_, region_),
@@ -74,7 +74,12 @@ class KeysApp {
             {resolver_, ring_, hsm_, api_, clock, random, region_, [this] { return HasOtherReplicas(); },
              [this](const keys::KeyLabel& label, bool abandoned) { NoteVersion(label, abandoned ? "key-made" : ""); },
              [this] { return facts_.OwnRegion(); }}),
-        inventory_{facts_, ring_, clock, region_, options.state_dir, stores_.embedded()},
+        inventory_{facts_,
+                   ring_,
+                   clock,
+                   region_,
+                   options.state_dir,
+                   stores_.embedded() || (!options.root.empty() && replica_ == 0)},
         journal_(options.state_dir + "/tenant-keys", region_),
         revocations_(options.replica ? keys::MakeConfigMapRevocations(api_, cluster.ns, region_, clock, random, metrics)
                                      : keys::MakeFileRevocations(options.state_dir, clock)),
@@ -244,6 +249,7 @@ class KeysApp {
             .complete = [this, expiry = CertificateExpiry(options_.certificate_file, options_.certificate_key_file)](
                             api::Heartbeat& heartbeat) mutable {
               expiry.Fill(heartbeat);
+              heartbeat.root_countries = stores_.RootCountries();
               for (const auto& [cause, warning] : Warnings())
                 if (!warning.empty()) heartbeat.warning += (heartbeat.warning.empty() ? "" : "; ") + warning;
             }};

@@ -38,7 +38,7 @@ constexpr const char* kAbout =
     R"(Serves the region's TenantKeys over HTTPS, with the API of Vault's transit engine.
 
 It needs the region's name, a TLS certificate, and an HSM: a PKCS#11 module, a token label, and a file with the PIN.
-While the HSM is unavailable, the service keeps running but is not ready. Replicas share a network HSM; each has
+While the HSM is unavailable, the service keeps running but is not ready. Replicas share a network HSM, or a --root; each has
 its own --replica and --state-dir.
 )";
 
@@ -95,6 +95,34 @@ void AddReplica(CLI::App& app, KeysOptions& options, std::string& replica, std::
       ->envname("REMPART_MAX_CONNECTIONS")
       ->capture_default_str()
       ->check(CLI::Range(16, 65536));
+}
+
+void AddRoots(CLI::App& app, KeysOptions& options) {
+  const auto check_root = [](const std::string& uri) {
+    const auto root = MakeRoot(uri, "");
+    return root ? "" : root.error().message;
+  };
+  app.add_option("--root", options.root,
+                 "Keep keys in the cluster, wrapped by this root key, instead of an HSM; see docs/wrapped-keys.md")
+      ->envname("REMPART_ROOT")
+      ->check(check_root)
+      ->excludes("--hsm-module");
+  app.add_option("--former-root", options.former_roots,
+                 "An earlier --root, whose keys are copied to the current one; can be repeated")
+      ->envname("REMPART_FORMER_ROOT")
+      ->allow_extra_args(false)
+      ->take_all()
+      ->check(check_root);
+  app.add_option_function<std::string>(
+         "--root-grace", [&options](const std::string& text) { options.root_grace = ParseDuration(text).value(); },
+         "How long keys keep working while the root key is unavailable")
+      ->envname("REMPART_ROOT_GRACE")
+      ->default_str("24h")
+      ->check([](const std::string& text) {
+        const Duration grace = ParseDuration(text).value_or(Duration());
+        return grace >= std::chrono::seconds(10) && grace <= std::chrono::days(30) ? ""
+                                                                                   : "give a time from 10s to 720h";
+      });
 }
 
 // "2", or "rempart-keys-2" as a StatefulSet names its pods.
@@ -169,6 +197,7 @@ Parsed<KeysOptions> ParseKeysOptions(int argc, const char* const* argv) {
   AddServing(app, options);
   AddHsmFlags(app, options.hsm, options.pin_file, deadline);
   AddFormerFlags(app, options.former);
+  AddRoots(app, options);
   AddReplica(app, options, replica, delay);
   AddLedgerFlags(app, options.ledger);
   AddArchiveFlags(app, options.archive);

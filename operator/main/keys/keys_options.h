@@ -30,6 +30,9 @@ struct KeysOptions : DaemonOptions {
   std::string pin_file = "/etc/rempart-keys/pin";
   pkcs11::TokenOptions hsm;
   FormerFlags former;
+  std::string root;  // a URI; with it, the wrapped store replaces `hsm`
+  std::vector<std::string> former_roots;
+  Duration root_grace = std::chrono::hours(24);
   std::optional<int> replica;  // its ordinal; without one, revocations are kept in the state folder
   std::chrono::milliseconds shutdown_delay{0};
   int max_connections = 2048;

@@ -9,6 +9,7 @@
 #include "operator/keys/model/replica_token.h"
 #include "operator/keys/model/signatures.h"
 #include "operator/keys/rsa_stager.h"
+#include "src/base/log.h"
 #include "src/crypto/digest.h"
 #include "src/pkcs11/token_files.h"
 
@@ -47,18 +48,24 @@ Status AddLabels(pkcs11::Token& token, const std::string& prefix, std::set<std::
 
 }  // namespace
 
-ServiceStores::ServiceStores(const KeysOptions& options, Clock& clock)
+ServiceStores::ServiceStores(const KeysOptions& options, kube::Api& api, Clock& clock)
     : options_(options),
+      clock_(clock),
       replica_(options.replica.value_or(0)),
       pin_changed_(embedded() && AdoptPin(options.hsm, options.pin_file, options.former.pin_files)),
       hsm_(options.hsm, options.pin_file, options.state_dir + kRefusedPinFile, pkcs11::OpenToken, clock),
+      roots_(MakeWrappedStores(api)),
+      wrapped_(options.root.empty() ? nullptr : roots_.front()),
       all_(current(), clock) {
   // The token may have refused the new PIN before the former one was given.
   if (embedded() && !options.former.pin_files.empty()) RemoveIfPresent(options.state_dir + kRefusedPinFile);
   // After a crash, these copies would keep keys that are destroyed later.
   RemoveIfPresent(options.state_dir + kBackupCopyFolder);
   keys::RemoveUnfinishedStores(options.state_dir);
-  AddFormerHsms(options.former, options.hsm, options.state_dir, all_);
+  pkcs11::TokenOptions current_hsm = options.hsm;
+  if (wrapped_) current_hsm.label.clear();
+  AddFormerHsms(options.former, current_hsm, options.state_dir, all_);
+  AddFormerRoots();
   for (const auto& [name, folder] : keys::ListRestoredStores(options.state_dir)) AddVolumeStore(name, folder);
 }
 
@@ -83,7 +90,10 @@ void ServiceStores::AddVolumeStore(const std::string& name, const std::string& f
 
 // The token stays where it is, so that `helm rollback` finds it.
 Status ServiceStores::FindFormerSoftHsm() {
-  const bool named = std::ranges::any_of(options_.former.uris, [](const std::string& uri) {
+  std::vector<std::string> uris = options_.former.uris;
+  std::ranges::copy(options_.former_roots, std::back_inserter(uris));
+  uris.push_back(options_.root);
+  const bool named = std::ranges::any_of(uris, [](const std::string& uri) {
     return IsSoftHsm(ParseTokenUri(uri).value_or(TokenAddress()).options.module);
   });
   if (embedded() || named || std::getenv("SOFTHSM2_CONF") == nullptr) return {};
@@ -105,13 +115,16 @@ void ServiceStores::MarkVolumeStores() {
 }
 
 Status ServiceStores::Keep() {
-  Status open = hsm_.Keep();
+  Status open = wrapped_ ? wrapped_->Probe() : hsm_.Keep();
   if (open && !searched_) {
     open = FindFormerSoftHsm();
     searched_ = open.has_value();
   }
   all_.Keep();
-  if (open) MarkVolumeStores();
+  if (!open) return open;
+  MarkVolumeStores();
+  if (const Status copied = CopyFormerRoots(); !copied)
+    log::Warn("cannot copy the keys of a former root yet", {{"error", copied.error()}});
   return open;
 }
 
@@ -138,6 +151,10 @@ Status ServiceStores::MayServe() const {
 }
 
 Status ServiceStores::WithCopyOf(const keys::TokenBackup& backup, const std::function<Status(pkcs11::Token&)>& use) {
+  if (backup.wrapped()) {
+    const auto store = OpenWrappedBackup(backup);
+    return store ? use(**store) : Fail(store.error());
+  }
   const std::string copies = options_.state_dir + kBackupCopyFolder, folder = copies + "/" + backup.folder;
   Status done = keys::WriteTokenContent(folder, backup.files);
   if (done) {
@@ -154,6 +171,10 @@ void ServiceStores::Provide(keys::AdminDeps& deps) {
   const std::string prefix = keys::LabelPrefix(options_.rules.region);
   deps.while_unchanged = [this](const std::function<void()>& read) { hsm_.WhileUnchanged(read); };
   deps.stores = [this, prefix] { return all_.Contents(prefix); };
+  deps.export_wrapped = [this] { return ExportWrapped(); };
+  deps.import_wrapped = [this](const keys::TokenBackup& backup, const std::set<std::string>& labels) {
+    return ImportWrapped(backup, labels);
+  };
   deps.freeze = [this](bool frozen) { all_.Freeze(frozen); };
   deps.open_backup = [this, prefix](const keys::TokenBackup& backup) -> Result<std::set<std::string>> {
     std::set<std::string> labels;
@@ -167,9 +188,13 @@ void ServiceStores::Provide(keys::AdminDeps& deps) {
   };
   deps.endorse = [this](const keys::TokenBackup& backup, bool mutual) {
     return WithCopyOf(backup, [&](pkcs11::Token& token) {
-      const std::string label = keys::LedgerKeyLabel(options_.rules.region, replica_);
-      const Status endorsed = EndorseLedgerKeyOf(current(), token, label, options_.state_dir);
-      return endorsed && mutual ? EndorseLedgerKeyOf(token, current(), label, options_.state_dir) : endorsed;
+      std::set<std::string> labels;
+      Status done = AddLabels(token, keys::LedgerKeyLabel(options_.rules.region), labels);
+      for (const std::string& label : labels) {
+        if (done) done = EndorseLedgerKeyOf(current(), token, label, options_.state_dir);
+        if (done && mutual) done = EndorseLedgerKeyOf(token, current(), label, options_.state_dir);
+      }
+      return done;
     });
   };
 }

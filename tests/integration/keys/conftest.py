@@ -4,7 +4,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from key_installation import Installation
+from key_installation import Installation, remove_wrapped_keys
 
 from lib.api import Api, Objects
 from lib.chart import NAMESPACE, RBAC_KINDS, render
@@ -32,6 +32,7 @@ def api(cluster: Cluster) -> Api:
     for namespace in {key["metadata"]["namespace"] for key in api.items("TenantKey")}:
         api.delete("TenantKey", "", namespace)
     api.delete("KeyDestruction", "")
+    remove_wrapped_keys(api)
     api.delete("ConfigMap", "", NAMESPACE, labelSelector="rempart.dev/revoked-logins")
     return api
 
@@ -40,7 +41,8 @@ def api(cluster: Cluster) -> Api:
 def permissions() -> Objects:
     """The chart's RBAC objects and admission policies."""
     kinds = (*RBAC_KINDS, "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
-    return [one for one in render("--set", "keys.enabled=true,keys.region=france") if one["kind"] in kinds]
+    values = {"keys": {"enabled": True, "region": "france", "root": {"uri": "pkcs11:token=any?module-path=any", "secretName": "any"}}}
+    return [one for one in render(values=values) if one["kind"] in kinds]
 
 
 @pytest.fixture(scope="module")

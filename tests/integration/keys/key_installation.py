@@ -6,7 +6,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from lib.api import Objects
+from lib.api import Api, Objects
 from lib.chart import NAMESPACE
 from lib.checks import firing_alerts
 from lib.cluster import Cluster
@@ -19,12 +19,18 @@ from lib.wait import wait_until
 PIN = secrets.token_hex(12)
 
 
+def remove_wrapped_keys(api: Api) -> None:
+    api.as_user(f"system:serviceaccount:{NAMESPACE}:rempart-keys", "system:masters").delete("WrappedKey", "")
+
+
 class Installation:
     """A running key service with the sample keys, its admin, and a tenant."""
 
-    def __init__(self, cluster: Cluster, kubeconfig: Path, cleanup: ExitStack, host: str = "127.0.0.1", compress: str = "off") -> None:
+    def __init__(self, cluster: Cluster, kubeconfig: Path, cleanup: ExitStack, host: str = "127.0.0.1", compress: str = "off",
+                 root: str = "") -> None:
         self.api = cluster.api
         flags = {"--ledger-segment-size": 4096, "--ledger-compress": compress}
+        flags |= {"--root": root, "--root-grace": "10s", "--replica": 0} if root else {}
         self.service = cleanup.enter_context(KeyService(kubeconfig, SoftHsm(PIN, initialize=False), host=host, flags=flags))
         self.connection_flags: tuple[object, ...] = ("--address", f"https://{host}:{self.service.port}", "--ca-file", self.service.ca)
         for user, namespace, kind, role in (("key-admin", NAMESPACE, "Role", "rempart-keys-admin"), ("tenant", "acme", "ClusterRole", "edit")):

@@ -9,6 +9,7 @@ import random
 import re
 import shutil
 import time
+from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
@@ -16,6 +17,7 @@ import pytest
 from key_installation import Installation
 
 from lib.api import condition, field
+from lib.cloud_kms import CloudKms, ScalewayKms
 from lib.key_client import KeyServiceError, Output
 from lib.key_consents import Key, grant_roles
 from lib.nss import NssToken
@@ -38,7 +40,8 @@ class Version(NamedTuple):
 class Model:
     """Knows where each version's material is. It asks the service only which version has encrypted, and which keys an admin could recover."""
 
-    def __init__(self, site: Installation, rng: random.Random, work: Path) -> None:
+    def __init__(self, site: Installation, rng: random.Random, work: Path, kms: CloudKms) -> None:
+        self.kms = kms
         self.site, self.api, self.service, self.rng, self.work = site, site.api, site.service, rng, work
         self.keys: dict[str, Key] = {}
         self.outputs: list[tuple[Version, Output]] = []
@@ -48,7 +51,7 @@ class Model:
         self.backups: dict[Path, set[Version]] = {}
         self.serving: set[Version] = set()  # what must work without a further command
         self.pins: list[Path] = []
-        self.hsms: list[NssToken] = []
+        self.stores: list[NssToken | str] = []  # after SoftHSM; a text is a root key
 
     def usable(self) -> list[str]:
         """Returns the names whose latest version works."""
@@ -64,7 +67,7 @@ class Model:
     def note_new_version(self, name: str, number: int) -> None:
         wait_for_key(self.api, name, number)
         version = self.latest(name)
-        (self.elsewhere if self.hsms else self.on_volume).add(version)
+        (self.elsewhere if self.stores else self.on_volume).add(version)
         self.serving.add(version)
         self.outputs.append((version, self.service.use(name, NAMES[name])))
 
@@ -94,7 +97,7 @@ class Model:
             self.note_new_version(name, self.service.rotate(name)["data"]["latest_version"])
 
     def back_up(self) -> None:
-        if self.present() & self.on_volume:
+        if self.present() & self.on_volume or any(isinstance(one, str) for one in self.stores):
             output = self.site.admin("key", "backup", "--out", self.work / f"{len(self.backups)}.backup", status=None).output
             written = re.search(r"wrote (\S+):", output)
             assert written, output
@@ -143,15 +146,18 @@ class Model:
         self.service.flags["--former-pin-file"] = self.pins
 
     def change_pin(self) -> None:
-        if not self.hsms:
+        if not self.stores:
             self.keep_pin()
             self.service.hsm.pin_file.write_text(f"PIN {len(self.pins)}")
             self.service.restart()
 
     def change_store(self) -> None:
         self.keep_pin()
-        self.hsms.append(NssToken())
-        self.service.flags |= self.hsms[-1].flags | {"--former-hsm": [one.uri for one in self.hsms[:-1]]}
+        new: NssToken | str = NssToken() if self.rng.random() < 0.5 else self.kms.root_uri(self.kms.create_key())
+        self.service.flags |= {"--hsm-module": [], "--root": new} if isinstance(new, str) else {**new.flags, "--root": []}
+        self.service.flags |= {"--former-hsm": [one.uri for one in self.stores if isinstance(one, NssToken)],
+                               "--former-root": [one for one in self.stores if isinstance(one, str)]}
+        self.stores.append(new)
         self.service.restart()
 
     def destroy(self) -> None:
@@ -182,12 +188,12 @@ class Model:
 
 
 @pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
-def test_what_was_encrypted_stays_readable(site: Installation, work: Path, seed: int) -> None:
+def test_what_was_encrypted_stays_readable(site: Installation, work: Path, cleanup: ExitStack, seed: int) -> None:
     grant_roles(site.api)
     rng = random.Random(seed)
-    model = Model(site, rng, work)
+    model = Model(site, rng, work, cleanup.enter_context(ScalewayKms()))
     weights = {model.create: 2, model.encrypt: 1, model.rotate: 5, model.back_up: 5, model.lose_volume: 3, model.restore: 2, model.recover: 1,
-               model.change_pin: 1, model.change_store: 1, model.destroy: 1, model.restart: 1}
+               model.change_pin: 1, model.change_store: 2, model.destroy: 1, model.restart: 1}
     for step in (model.create, model.back_up, *rng.choices(list(weights), list(weights.values()), k=STEPS)):
         print(step.__name__)
         step()

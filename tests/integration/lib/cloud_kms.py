@@ -73,7 +73,9 @@ class CloudKms(ThreadingTCPServer, ABC):
         issuer = create_certificate(folder / "ca.crt", folder / "ca.key", f"/CN=KMS {uuid4()}")
         self.ca = issuer[0]
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self._tls.load_cert_chain(*create_certificate(folder / "tls.crt", folder / "tls.key", issuer=issuer))
+        self._tls.load_cert_chain(*create_certificate(folder / "tls.crt", folder / "tls.key", names="IP:127.0.0.1,DNS:servers.example",
+                                                      issuer=issuer))
+        (self.credentials / "ca.crt").write_bytes(self.ca.read_bytes())
         self._token = None if client_certificate else str(uuid4())
         if self._token:
             (self.credentials / "token").write_text(self._token)
@@ -87,6 +89,10 @@ class CloudKms(ThreadingTCPServer, ABC):
         url = f"https://127.0.0.1:{self.server_address[1]}{self._keys_path}{uuid4()}"
         self.enable(url)
         return url
+
+    def root_uri(self, url: str) -> str:
+        """Returns the value for `rempart-keys --root`."""
+        return f"{url}?credentials-dir={self.credentials}"
 
     def enable(self, url: str) -> None:
         self._set_state(url, self.ENABLED)

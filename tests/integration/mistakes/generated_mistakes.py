@@ -89,7 +89,7 @@ def objects_of_programs(live: LiveRegion) -> Objects:
         return managers == {"rempart"} and one["kind"] not in ("NodeAttestation", "ReleaseApproval") or (  # people sign these
             one["kind"] == "PersistentVolumeClaim" and one["metadata"]["namespace"] == NAMESPACE)
 
-    return [one for one in found if is_ours(one)]
+    return [one for one in found if is_ours(one) and "rempart-anchor/" not in field(one, "spec.label", "")]  # anchors come and go
 
 
 def restart(components: list[str], api_server: bool, live: LiveRegion, _: ExitStack) -> None:
@@ -157,7 +157,7 @@ def generate(live: LiveRegion) -> dict[str, Mistake]:
     definitions, created = load(*sorted(CRDS.glob("*.yaml"))), objects_of_programs(live)
     for definition in definitions:
         kind = definition["spec"]["names"]["kind"]
-        if definition["spec"]["scope"] != "Cluster" or kind == "PerimeterParameters":  # a tenant's, or the operator's
+        if definition["spec"]["scope"] != "Cluster" or kind in ("PerimeterParameters", "WrappedKey"):  # a tenant's, or a program's
             continue
         schema = field(definition, "spec.versions.0.schema.openAPIV3Schema.properties.spec")
         for one in [live.api.get(kind, "own")] if kind == "HostingProfile" else live.api.items(kind)[:1]:

@@ -13,9 +13,11 @@ from pod_runner import DRIVER, PodRunner, volume_spec
 from lib.api import ApiError, Object, Objects, Response, condition, field, load
 from lib.chart import NAMESPACE
 from lib.checks import HOLDS, NOT_CONFIGURED
+from lib.cloud_kms import CloudKms
 from lib.cluster import Cluster
 from lib.key_client import KeyClient, KeyServiceError
 from lib.net import NO_ANSWER
+from lib.pages import run_console_block
 from lib.paths import CHART, ROOT, temp_dir
 from lib.process import Result
 from lib.supplier import Supplier, custom_resource, follower, public_key
@@ -38,12 +40,13 @@ def timestamp(seconds_from_now: float = 0) -> str:
 class LiveRegion:
     def __init__(self) -> None:
         self._stack = ExitStack()
+        self.kms: CloudKms | None = None
 
     def close(self) -> None:
         self._stack.close()
 
     def install(self) -> None:
-        """Starts over with a new cluster."""
+        """Starts over with a new cluster. With `kms`, it has the wrapped store."""
         self.close()
         self.cluster = self._stack.enter_context(Cluster("mistakes", nodes=False))
         self.api, self.folder, self.runner = self.cluster.api, temp_dir("admin"), PodRunner(self.cluster)
@@ -58,6 +61,11 @@ class LiveRegion:
         location = {"region": "fr-par", "zones": ZONES, "country": "FR", "source": "the contract"}
         self.api.apply(custom_resource("HostingProfile", "own", {"system": "Our rooms", "provider": "Example", "locations": [location]}),
                        {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "block"}, "provisioner": DRIVER})
+        if self.kms:
+            self.values["keys"]["root"] = {"uri": self.kms.create_key(), "secretName": "root-key"}
+            self.api.create_namespace(NAMESPACE)
+            (self.folder / "credentials").symlink_to(self.kms.credentials)
+            run_console_block(self.cluster, "wrapped-keys.md", "check-hsm", self.folder, prelude=f"URI={self.values['keys']['root']['uri']}")
         self.create_nodes()
         self.helm(self.values)
         self.attest()
@@ -148,6 +156,7 @@ class LiveRegion:
 
     def _data(self) -> set[str]:
         kept = [one for kind in ("PersistentVolumeClaim", "TenantWorkload", "TenantKey") for one in self.api.items(kind)]
+        kept += self.api.items("WrappedKey", labelSelector="rempart.dev/key-purpose=rempart")
         kept += self.api.items("Secret", NAMESPACE, fieldSelector="metadata.name=rempart-keys-pin")
         return {"{name} {uid}".format(**one["metadata"]) for one in kept if "deletionTimestamp" not in one["metadata"]}
 

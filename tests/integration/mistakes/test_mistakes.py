@@ -7,10 +7,13 @@ from collections import Counter
 from contextlib import ExitStack, suppress
 
 import pytest
+from field_edits import with_value
 from generated_mistakes import MEANS_HARM, Mistake, RefusedError, generate
 from live_region import NOT_YET, LiveRegion
 
 from lib.chart import NAMESPACE
+from lib.checks import VIOLATED
+from lib.cloud_kms import ScalewayKms
 from lib.paths import log_dir
 from lib.wait import TIMEOUT
 
@@ -81,7 +84,22 @@ def test_suite_finds_the_evictions_without_the_hold(live: LiveRegion, cleanup: E
 
 
 def test_suite_finds_the_lost_keys_without_the_deletion_policy(live: LiveRegion) -> None:
-    """It destroys the installation, so it is the last case."""
+    """It destroys the installation, and the next case makes its own."""
     live.api.patch("Namespace", NAMESPACE, {"metadata": {"annotations": {"rempart.dev/allow-deletion": "true"}}})
     with pytest.raises(AssertionError, match=r"data is lost.*rempart-keys-pin.*state-rempart-keys-0"):
         make(live, [generate(live)[f"delete Namespace/{NAMESPACE} Background"]])
+
+
+def test_wrapped_store_survives_its_mistakes_and_is_local_only_in_the_country(installed: LiveRegion, cleanup: ExitStack) -> None:
+    live, abroad = installed, cleanup.enter_context(ScalewayKms("nl-ams"))
+    live.kms = cleanup.enter_context(ScalewayKms())
+    live.install()
+    values = r"keys\.root" if SELECTION == "all" else r"keys\.root\S* removed"
+    results = Counter(make(live, [mistake]) for name, mistake in generate(live).items() if re.search(f"(?i)wrapped|value {values}", name))
+    assert results["refused"] and results["survived"]
+    assert "Wrapped keys are in no HSM" in str(live.checks()["local-keys"])
+    assert "a drain stops all keys" in " ".join(live.cluster.rempart("status", "--secrets-timeout=0", status=None).stdout.split())
+
+    live.cluster.kubectl("create", "secret", "generic", "abroad", "-n", NAMESPACE, f"--from-file={abroad.credentials}")
+    live.helm(with_value(live.values, ("keys", "formerRoots"), [{"uri": abroad.create_key(), "secretName": "abroad"}]))
+    live.wait("the violation", lambda: (check := live.checks()["local-keys"])["result"] == VIOLATED and "FR, NL" in check["message"])

@@ -2,7 +2,10 @@ package main
 
 import (
 	"bytes"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -20,8 +23,8 @@ func cpuTime() time.Duration {
 }
 
 // printFloor measures what no key service can avoid: one call to the HSM for each request, and one append and sync for as many
-// requests as there are connections. It has no network, TLS, JSON, authorization or second thread.
-func printFloor(api *API, folder, connections string, each time.Duration) error {
+// requests as there are connections. TLS is measured apart, and added. It has no JSON, authorization or second thread.
+func printFloor(api *API, folder, connections, certificate, key string, each time.Duration) error {
 	hsm, secret, pair := api.hsm, api.keys["acme/payments"].handle, api.keys["acme/receipts"].handle
 	plain := bytes.Repeat([]byte{'x'}, 32)
 	sealed, err := hsm.encrypt(secret, plain, nil)
@@ -38,7 +41,11 @@ func printFloor(api *API, folder, connections string, each time.Duration) error 
 		return err
 	}
 	defer file.Close()
-	fmt.Print("\n| the HSM and the disk alone | requests per CPU-second |\n|---|---|\n")
+	network, err := tlsCost(certificate, key, each)
+	if err != nil {
+		return err
+	}
+	fmt.Print("\n| floor, requests per CPU-second | the HSM and the disk | with TLS |\n|---|---|---|\n")
 	for _, operation := range []string{"encrypt", "decrypt", "sign"} {
 		for _, text := range strings.Split(connections, ",") {
 			n, err := strconv.Atoi(text)
@@ -49,10 +56,46 @@ func printFloor(api *API, folder, connections string, each time.Duration) error 
 			if err != nil {
 				return err
 			}
-			fmt.Printf("| %s, %d | %.0f |\n", operation, n, rate)
+			fmt.Printf("| %s, %d | %.0f | %.0f |\n", operation, n, rate, 1/(1/rate+network.Seconds()))
 		}
 	}
 	return nil
+}
+
+// tlsCost returns the CPU time of one end of an exchange over loopback. Both ends are in this process, and do the same work.
+func tlsCost(certificate, key string, each time.Duration) (time.Duration, error) {
+	pair, err := tls.LoadX509KeyPair(certificate, key)
+	if err != nil {
+		return 0, err
+	}
+	listener, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{pair}})
+	if err != nil {
+		return 0, err
+	}
+	defer listener.Close()
+	go func() {
+		if server, err := listener.Accept(); err == nil {
+			defer server.Close()
+			_, _ = io.Copy(server, server)
+		}
+	}()
+	roots := x509.NewCertPool()
+	roots.AddCert(pair.Leaf)
+	client, err := tls.Dial("tcp", listener.Addr().String(), &tls.Config{RootCAs: roots})
+	if err != nil {
+		return 0, err
+	}
+	defer client.Close()
+	message, ends, before := make([]byte, 450), 0, cpuTime()
+	for end := time.Now().Add(each); time.Now().Before(end); ends += 2 {
+		if _, err := client.Write(message); err != nil {
+			return 0, err
+		}
+		if _, err := io.ReadFull(client, message); err != nil {
+			return 0, err
+		}
+	}
+	return (cpuTime() - before) / time.Duration(max(ends, 1)), nil
 }
 
 func floorRate(call func() ([]byte, error), file *os.File, n int, each time.Duration) (float64, error) {

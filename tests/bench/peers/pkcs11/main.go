@@ -36,7 +36,7 @@ func run() error {
 	session := flag.String("session", "", "a client's token that is logged in already")
 	hsmSessions := flag.Int("hsm-sessions", 8, "calls to the HSM at the same time")
 	copies := flag.Bool("copies", false, "use copies of the keys that the HSM holds in its memory, which only SoftHSM's experts do")
-	floor := flag.String("floor", "", "do not serve: measure the HSM and the disk alone, for these numbers of connections")
+	floor := flag.String("floor", "", "do not serve: measure the HSM, the disk and TLS alone, for these numbers of connections")
 	each := flag.Duration("for", 2*time.Second, "how long -floor measures each row")
 	flag.Parse()
 
@@ -62,7 +62,7 @@ func run() error {
 		return err
 	}
 	if *floor != "" {
-		return printFloor(api, *ledger, *floor, *each)
+		return printFloor(api, *ledger, *floor, *certificate, *key, *each)
 	}
 
 	server := &http.Server{

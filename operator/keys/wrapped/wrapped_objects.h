@@ -1,0 +1,37 @@
+// Where the wrapped store keeps its encrypted keys: WrappedKey objects, or a backup of them.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+#include "src/kube/api.h"
+
+namespace rempart::keys {
+
+// The spec of a WrappedKey, without its region and root. docs/wrapped-keys.md has the format.
+struct WrappedKey {
+  std::string label, algorithm, wrapping_key, ciphertext;
+};
+
+// The objects of one region and root. Thread-safe. Errors: kTransient, unless noted.
+class WrappedObjects {
+ public:
+  virtual ~WrappedObjects() = default;
+  // `prefix` is "", or has at least the whole first segment of a label.
+  virtual Result<std::vector<WrappedKey>> List(const std::string& prefix) = 0;
+  virtual Result<WrappedKey> Get(const std::string& label) = 0;  // kNotFound
+  virtual Status Create(const WrappedKey& key) = 0;              // kConflict
+  // Deletes its copies under other roots too, and checks that they are gone. kNotFound if there was none.
+  virtual Status Destroy(const std::string& label) = 0;
+  virtual Status Delete(const std::string& label) = 0;  // only this one, if it exists
+};
+
+// `api` must outlive it.
+std::unique_ptr<WrappedObjects> ClusterObjects(kube::Api& api, std::string region, std::string root);
+
+// A backup has one JSON file for each object. BackupObjects only reads them.
+std::map<std::string, std::string> AsBackupFiles(const std::vector<WrappedKey>& keys);
+std::unique_ptr<WrappedObjects> BackupObjects(const std::map<std::string, std::string>& files);
+
+}  // namespace rempart::keys

@@ -1,0 +1,177 @@
+"""The wrapped store, with each kind of root key."""
+import base64
+import json
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+
+import pytest
+from key_installation import Installation, remove_wrapped_keys
+
+from lib.api import VERSION, Api
+from lib.cloud_kms import CloudKms, OvhKms, ScalewayKms
+from lib.cluster import Cluster
+from lib.key_client import RETRIABLE, TemporaryError, b64
+from lib.key_consents import Key, grant_roles
+from lib.key_service import KeyService
+from lib.nss import NssToken
+from lib.process import run
+from lib.tenant_keys import SAMPLE_KEYS, configure_keys, create_key, wait_for_key
+from lib.wait import wait_until
+
+PROVIDERS = {"scaleway": ScalewayKms, "ovh": OvhKms, "ovh-certificate": partial(OvhKms, client_certificate=True)}
+AT_RISK = 'rempart_keys_at_risk{cause="hsm"} 1'
+
+
+@pytest.fixture
+def kms(request: pytest.FixtureRequest, cleanup: ExitStack) -> CloudKms:
+    return cleanup.enter_context(PROVIDERS[getattr(request, "param", "scaleway")]())
+
+
+@pytest.fixture
+def root(kms: CloudKms) -> str:
+    return kms.create_key()
+
+
+@pytest.fixture
+def site(cluster: Cluster, api: Api, service_kubeconfig: Path, cleanup: ExitStack, kms: CloudKms, root: str) -> Installation:
+    configure_keys(api, destructionDelay="1s")
+    grant_roles(api)
+    return Installation(cluster, service_kubeconfig, cleanup, root=kms.root_uri(root))
+
+
+def second_replica(site: Installation, cleanup: ExitStack) -> KeyService:
+    first = site.service
+    second = cleanup.enter_context(KeyService(first.env["KUBECONFIG"], name="second", flags={"--root": first.flags["--root"], "--replica": 1}))
+    second.start()
+    second.token = first.token
+    return second
+
+
+def labels(api: Api, name: str) -> list[str]:
+    return [one["spec"]["label"] for one in api.items("WrappedKey") if f"/acme/{name}/" in one["spec"]["label"]]
+
+
+def test_replicas_share_sessions_and_never_give_a_version_twice(api: Api, site: Installation, cleanup: ExitStack) -> None:
+    replicas = [site.service, second_replica(site, cleanup)]
+
+    def rotate(number: int) -> None:
+        wait_until("a rotation", partial(replicas[number % 2].rotate, "payments"), retry=RETRIABLE)
+        replicas[1 - number % 2].assert_valid(replicas[number % 2].use("payments"))
+
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(rotate, range(12)))
+    latest = wait_for_key(api, "payments", 13)["latestVersion"]
+    assert sorted(int(one.split("/")[6]) for one in labels(api, "payments")) == list(range(1, latest + 1))
+
+    for algorithm, verb, result in (("hmac", "hmac", "hmac"), ("rsa-2048", "sign", "signature"), ("ecdsa-p256", "sign", "signature")):
+        spec = {"region": "france", "algorithm": algorithm, "operations": [verb, "verify"], "allow": [{"serviceAccount": "friend"}]}
+        api.create({"apiVersion": VERSION, "kind": "TenantKey", "metadata": {"name": algorithm}, "spec": spec}, "acme")
+        assert wait_for_key(api, algorithm)["versions"][0]["protection"] == "Wrapped"
+        made = {result: replicas[0].call(f"transit/{verb}/{algorithm}", {"input": b64(b"a")})["data"][result]}
+        assert [replicas[1].call(f"transit/verify/{algorithm}", made | {"input": b64(one)})["data"]["valid"] for one in (b"a", b"b")] == [True, False]
+
+
+@pytest.mark.parametrize("kms", PROVIDERS, indirect=True)
+def test_disabled_root_stops_the_keys_until_it_is_enabled(site: Installation, kms: CloudKms, root: str) -> None:
+    service, output = site.service, site.service.use("payments")
+    run("rempart-keys", "check-hsm", "--root", kms.root_uri(root))
+    kms.disable(root)
+    assert f"is {kms.DISABLED}" in wait_until("the keys to stop", service.problem)
+    assert "keys stop at" not in service.process.output(), "a disabled root has no grace period"
+    with pytest.raises(TemporaryError):
+        service.use("payments")
+    assert kms.DISABLED in run("rempart-keys", "check-hsm", "--root", kms.root_uri(root), status=1).stdout
+    kms.enable(root)
+    service.assert_valid(output)
+    kms.delete(root)
+    wait_until("the keys to stop", lambda: "deleted" in service.problem())
+
+
+def test_keys_outlast_an_unavailable_root_for_the_grace_period(site: Installation, kms: CloudKms) -> None:
+    service = site.service
+    service.flags["--root-grace"] = "20s"
+    kms.rate_limited = 2
+    service.restart()
+    kms.unavailable = True
+    wait_until("the warning", lambda: AT_RISK in service.metrics())
+    service.rotate("payments")
+    output = service.use("payments")
+    assert "root key is unavailable" in wait_until("the keys to stop", service.problem)
+    kms.unavailable = False
+    service.assert_valid(output)
+    assert AT_RISK not in service.metrics()
+
+
+def test_root_changes_and_a_destruction_reaches_the_former_roots_copy(api: Api, site: Installation, kms: CloudKms, root: str) -> None:
+    service, key, outputs = site.service, Key(api, "orders"), [site.service.use(*one) for one in SAMPLE_KEYS.items()]
+    key.prepare()
+    new = NssToken().uri.replace("?", ";object=root?")
+    assert "not in the HSM" in run("rempart-keys", "check-hsm", "--root", new, status=1).stdout
+    run("rempart-keys", "check-hsm", "--root", new, "--create-root")
+    service.flags["--root"] = new
+    service.restart(wait=False)
+    wait_until("the mistake to show", lambda: "wrong HSM token" in service.problem())
+    service.flags["--former-root"] = kms.root_uri(root)
+    service.restart()
+    assert "not needed" in site.admin("key", "stores").stdout
+    del service.flags["--former-root"]
+    kms.delete(root)
+    service.restart()
+    service.assert_valid(*outputs)
+
+    assert len(labels(api, "orders")) == 2
+    key.destroy()
+    assert not labels(api, "orders")
+    assert b"every root key" in base64.b64decode(json.loads(key.approval()["status"]["certificate"])["payload"])
+
+
+@pytest.mark.parametrize("keys_come_first", [False, True])
+def test_backup_restores_into_an_empty_cluster(api: Api, site: Installation, backup: Path, work: Path, keys_come_first: bool) -> None:
+    def declare_keys() -> None:
+        configure_keys(api, returning=[{"createdUntil": "2100-01-01T00:00:00Z", "use": "FormerKey"}])
+        for one in SAMPLE_KEYS.items():
+            create_key(api, *one)
+
+    service, gone, outputs = site.service, Key(api, "orders"), [site.service.use(*one) for one in SAMPLE_KEYS.items()]
+    saved = shutil.copy(service.state / "ledger.pub.pem", work)
+    gone.prepare()
+    assert site.key_alerts() == {"RempartKeysNotBackedUp"}
+    site.admin("key", "backup", "--out", backup)
+    gone.destroy()
+    (work / "orders.json").write_text(gone.approval()["status"]["certificate"])
+    service.kill()
+    gone.delete_approval()
+    api.delete("TenantKey", "", "acme")
+    remove_wrapped_keys(api)
+
+    if keys_come_first:
+        declare_keys()
+    site.start_on_empty_volume(wait=not keys_come_first)
+    wait_until("the start", lambda: service.is_ready() or "restore a backup" in service.problem())
+    site.restore(backup, "--destroyed", work / "orders.json")
+    if not keys_come_first:
+        declare_keys()
+    site.log_in()
+    service.assert_valid(*outputs)
+    assert not labels(api, "orders")
+    service.stop()
+    run("kubectl-rempart", "ledger", "verify", service.state / "ledger", "--key", saved)
+
+
+def test_object_is_protected_and_cannot_stand_in_for_another(api: Api, site: Installation) -> None:
+    Key(api, "orders").prepare()
+    payments, orders = (next(one for one in api.items("WrappedKey") if f"/{name}/" in one["spec"]["label"]) for name in ("payments", "orders"))
+    name = orders["metadata"]["name"]
+    path, stolen = api.path("WrappedKey", name), {"ciphertext": payments["spec"]["ciphertext"]}
+    assert api.send("DELETE", path).denied("allow-deletion")
+    assert api.send("PATCH", path, {"metadata": {"labels": None}}).denied("cannot be changed")
+    assert api.send("PATCH", path, {"spec": stolen}).denied("immutable")
+    api.patch("WrappedKey", name, {"metadata": {"annotations": {"rempart.dev/allow-deletion": "true"}}})
+    api.delete("WrappedKey", name)
+    api.create(orders | {"metadata": {"name": name, "labels": orders["metadata"]["labels"]}, "spec": orders["spec"] | stolen})
+    site.service.restart()
+    api.wait_for_condition("TenantKey", "orders", "Ready", "acme", reason="KeyMissing")
+    site.service.assert_valid(site.service.use("payments"))

@@ -257,6 +257,30 @@ keys.hsm.pinSecretName:
   with: {keys: {enabled: true, region: france}}
   good: [hsm-pin]
   bad: [HSM, a/b]
+keys.hsm.formerPinSecretNames:
+  with: {keys: *enabled}
+  good: [[old-pin]]
+  bad: [old-pin, [Old]]
+keys.hsm.former:
+  with: {keys: *enabled}
+  good: [[{module: /opt/hsm/libold.so, token: old, pinSecretName: old-pin, iv: theirs-at-end, reserved: "a='b c'&d"}]]
+  bad: [[{module: /opt/hsm/libold.so, token: old}]]
+keys.root.uri:
+  with: &wrapped {keys: {<<: *enabled, replicas: 2, root: &root {uri: "https://kms.example/api/d/v1/servicekey/k", secretName: root}}}
+  good: ["https://kms.example/key-manager/v1alpha1/regions/fr-par/keys/k", "pkcs11:token=t;object=k?module-path=/opt/hsm/lib.so"]
+  bad: ["http://kms.example/api/d/v1/servicekey/k", "pkcs11:token=t"]
+keys.root.secretName:
+  with: *wrapped
+  good: [other]
+  bad: [Other]
+keys.root.grace:
+  with: *wrapped
+  good: [10s, 720h]
+  bad: [5s, 721h, 1d]
+keys.formerRoots:
+  with: {keys: *enabled}
+  good: [[*root]]
+  bad: [[{secretName: root}]]
 keys.hsm.pinRetry:
   with: {keys: {enabled: true, region: france}}
   good: [1]

@@ -29,7 +29,7 @@ def test_drain_fails_no_request_with_two_replicas(cluster: RealCluster, api: Api
     kms, second = cleanup.enter_context(ScalewayKms()), cluster.frankfurt
     cluster.kubectl("create", "secret", "generic", "root-key", "-n", NAMESPACE, f"--from-file={kms.credentials}")
     values = {"keys.root": {"uri": kms.create_key().replace("127.0.0.1", "servers.example"), "secretName": "root-key"},
-              "keys.networkPolicy.egress": [{"ports": [{"port": kms.server_address[1]}]}]}
+              "keys.networkPolicy.egress": [installation.registry_egress[0] | {"ports": [{"port": kms.server_address[1]}]}]}
     flags = [f"--set-json={name}={json.dumps(value)}" for name, value in values.items()]
     installation.upgrade(*flags)
     assert tenant.decrypt("web", "payments", ciphertext) == "secret"
@@ -44,6 +44,7 @@ def test_drain_fails_no_request_with_two_replicas(cluster: RealCluster, api: Api
     for volume in api.items("PersistentVolume"):
         if volume["status"]["phase"] == "Available":
             api.delete("PersistentVolume", volume["metadata"]["name"])
+    api.wait_for_condition("SovereignRegion", "france", "Ready")
     cluster.add_volume(second, "second")
     installation.upgrade(*flags, "--set=keys.replicas=2")
 

@@ -203,9 +203,9 @@ CommandResult DescribeRestore(const std::string& what, const Json& answer) {
   if (ValueAt(answer, {"staged"}) != true) return Unusable("the key service did not confirm the restore: see its log");
   if (const Json* stores = FindMember(answer, "stores")) {
     return {fmt::format(
-        "restoring {}\n{}{}{}The key service restarts now, and keeps its keys and its ledger.\n", what,
-        stores->empty() ? "Its keys are in the present key stores.\n"
-                        : ListKeysUnder("It adds these former key stores", *stores),
+        "restoring {}\nKey versions added: {}.\n{}{}{}The key service restarts now, and keeps its keys and its "
+        "ledger.\n",
+        what, CompactJson(ValueAt(answer, {"added"})), ListKeysUnder("New former key stores", *stores),
         ListKeysUnder("These keys are still missing; restore another backup too", ValueAt(answer, {"missing"})),
         ListKeysUnder("It holds destroyed keys, which stay unusable", ValueAt(answer, {"destroyed"})))};
   }

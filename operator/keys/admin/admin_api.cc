@@ -253,7 +253,7 @@ class AdminApi::Routes {
     deps_.restart();
     Json answer = ReportJson(report);
     answer["staged"] = true;
-    if (!report.replaces) answer["stores"] = report.stores;
+    if (!report.replaces) answer.update({{"stores", report.stores}, {"added", report.added}});
     return AdminJsonReply(answer);
   }
 
@@ -266,6 +266,7 @@ class AdminApi::Routes {
   Result<http::ServiceReply> Undo(const AdminCall& call) {
     const auto report = backups_.Undo(call.parameters.value("force", false), call.progress);
     if (!report) return Fail(report.error());
+    if (!report->replaces && report->stores.empty()) return AdminJsonReply({{"stores", Json::array()}});
     return RestartWith(call, *report);
   }
 

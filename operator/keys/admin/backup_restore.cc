@@ -68,7 +68,9 @@ Result<BackupReport> BackupService::Merge(std::string_view bytes, const TokenBac
   const auto replaces = ShouldReplace(stores.front(), opened.tokens.front(), force);
   if (!replaces) return Fail(replaces.error());
   std::set<std::string> present = LabelsOfStores(stores);
-  BackupReport report = Examine(bytes, backup, opened, present);
+  ExpectedKeys expected = ExpectedWith(backup);
+  if (stores.front().labels) expected.problem.clear();  // the service may be unready for want of these very keys
+  BackupReport report = Examine(bytes, backup, opened, present, expected);
   report.replaces = *replaces;
 
   const std::string& state = options_.state_dir;
@@ -82,16 +84,16 @@ Result<BackupReport> BackupService::Merge(std::string_view bytes, const TokenBac
   if (const Status endorsed = WithProgress(progress, [&] { return deps_.endorse(backup, *replaces); }); !endorsed)
     log::Warn("the backup's ledger key cannot endorse the current one", {{"error", endorsed.error()}});
 
-  const ExpectedKeys expected = ExpectedWith(backup);
   for (const OpenedToken& one : opened.tokens) {
     const std::set<std::string> added = LabelsAddedTo(present, one.labels, expected);
     present.insert(one.labels.begin(), one.labels.end());
-    if (added.empty() || (*replaces && one.token == &backup)) continue;
+    report.added += added.size();
     if (one.token->wrapped()) {
       done = WithProgress(progress, [&] { return deps_.import_wrapped(*one.token, added); });
       if (!done) return Fail(std::move(done).error());
       continue;
     }
+    if (added.empty() || (*replaces && one.token == &backup)) continue;
     if (stores.size() + report.stores.size() >= kMaxStores)
       return Fail(Error::Conflict(
           fmt::format("the service has {} key stores: remove one that `kubectl rempart key stores` shows as not needed",
@@ -150,7 +152,8 @@ Result<BackupReport> BackupService::Undo(bool force, const Progress& progress) {
   const auto opened = backup ? Open(*backup, progress) : Fail(backup.error());
   if (!opened) return Fail(opened.error());
   const auto stores = WithProgress(progress, deps_.stores);
-  BackupReport report = Examine(*bytes, *backup, *opened, LabelsOfStores(std::span(stores).subspan(1)));
+  BackupReport report =
+      Examine(*bytes, *backup, *opened, LabelsOfStores(std::span(stores).subspan(1)), ExpectedWith(*backup));
   if (!force && !report.missing.empty()) return NeedsForce(report.missing);
   report.replaces = true;
   Status staged = CheckKeepable();
@@ -175,12 +178,12 @@ Status BackupService::RemoveStores(const std::vector<std::string>& names, bool f
     if (name.empty() || store == stores.end())
       return Fail(Error::Invalid("there is no former key store " + Printable(name, 100) +
                                  ": see `kubectl rempart key stores`"));
-    if (const auto needed = VersionsOnlyIn(name, stores, expected); !force && !needed.empty())
-      return NeedsForce(needed);
     if (store->folder.empty())
       return Fail(
           Error::Conflict("this store is not on the key service's volume: remove it from the chart value "
                           "keys.hsm.former or keys.formerRoots"));
+    if (const auto needed = VersionsOnlyIn(name, stores, expected); !force && !needed.empty())
+      return NeedsForce(needed);
     folders.push_back(store->folder);
     stores.erase(store);
   }

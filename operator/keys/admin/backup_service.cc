@@ -179,8 +179,7 @@ ExpectedKeys BackupService::ExpectedWith(const TokenBackup& backup) const {
 }
 
 BackupReport BackupService::Examine(std::string_view bytes, const TokenBackup& backup, const OpenedBackup& opened,
-                                    std::set<std::string> elsewhere) const {
-  const ExpectedKeys expected = ExpectedWith(backup);
+                                    std::set<std::string> elsewhere, const ExpectedKeys& expected) {
   elsewhere.insert(opened.labels.begin(), opened.labels.end());
   BackupReport report{crypto::Sha256Hex(bytes), backup.created, opened.labels, KeysMissingFrom(elsewhere, expected),
                       DestroyedKeysIn(opened.labels, expected)};
@@ -203,7 +202,8 @@ Result<std::optional<BackupReport>> BackupService::Verify(const BackupPiece& pie
   if (!opened) return Fail(opened.error());
   if (Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, opened->labels); !noted)
     return Fail(std::move(noted).error());
-  return Examine(**bytes, *backup, *opened, LabelsInVendorHsms(WithProgress(progress, deps_.stores)));
+  return Examine(**bytes, *backup, *opened, LabelsInVendorHsms(WithProgress(progress, deps_.stores)),
+                 ExpectedWith(*backup));
 }
 
 Json BackupService::DescribeStores(const Progress& progress) const {

@@ -35,6 +35,7 @@ struct BackupReport {
   std::vector<std::string> missing, destroyed;  // see KeysMissingFrom and DestroyedKeysIn
   bool replaces = false;                        // of a restore: it is staged to replace the current token
   std::vector<std::string> stores{};            // that a restore added, or that its undo removed
+  std::size_t added = 0;                        // key versions
 };
 
 // A large token takes longer to open or list than a handler may run without progress.
@@ -95,8 +96,8 @@ class BackupService {
   Result<TokenBackup> Decode(std::string_view bytes) const;
   ExpectedKeys ExpectedWith(const TokenBackup& backup) const;
   // `elsewhere`: labels that the backup need not have.
-  BackupReport Examine(std::string_view bytes, const TokenBackup& backup, const OpenedBackup& opened,
-                       std::set<std::string> elsewhere) const;
+  static BackupReport Examine(std::string_view bytes, const TokenBackup& backup, const OpenedBackup& opened,
+                              std::set<std::string> elsewhere, const ExpectedKeys& expected);
   std::set<std::string> LabelsInVendorHsms(const std::vector<StoreContent>& stores) const;
 
   // These are in backup_restore.cc.

@@ -100,7 +100,8 @@ Result<std::string> KeyEraser::Certify(const kube::ObjectKey& name, const Destru
   if (token_.Limits().protection == pkcs11::kWrapped) {
     destroyed.token = "wrapped store";
     destroyed.limits +=
-        " The key was in no HSM: it was used in the service's memory, and etcd and its backups can hold it until every "
+        " The key was in no HSM: it was used in the service's memory, and etcd, its backups and stopped replicas' "
+        "volumes can hold it until every "
         "root key that wrapped it is destroyed.";
   }
   for (const KeyLabel& label : InCertificateOrder(record)) {

@@ -62,7 +62,8 @@ Status KeyStores::CheckComplete() const {
 }
 
 std::string KeyStores::Warning() {
-  if (const Status complete = CheckComplete(); !complete) return complete.error().message;
+  if (const Status complete = CheckComplete(); !complete)
+    return "destructions wait, and some keys may fail, because " + complete.error().message;
   std::string warning = current_.Warning();
   for (const FormerStore& store : Former())
     if (warning.empty() && store.token) warning = (*store.token)->Warning();

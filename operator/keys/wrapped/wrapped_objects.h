@@ -34,4 +34,9 @@ std::unique_ptr<WrappedObjects> ClusterObjects(kube::Api& api, std::string regio
 std::map<std::string, std::string> AsBackupFiles(const std::vector<WrappedKey>& keys);
 std::unique_ptr<WrappedObjects> BackupObjects(const std::map<std::string, std::string>& files);
 
+// Keeps a copy of each tenant's key and ledger key in `folder`. Listing those keys creates the ones that `cluster` has
+// lost, as in an etcd restore. A destruction leaves a marker object, from which other replicas learn to delete their
+// copy instead.
+std::unique_ptr<WrappedObjects> WithVolumeCopies(std::unique_ptr<WrappedObjects> cluster, std::string folder);
+
 }  // namespace rempart::keys

@@ -30,8 +30,9 @@ Result<std::string> WrappedStore::FindOrCreateWrappingKey() {
   auto object = objects_->Get(WrappingLabel());
   if (object) return object->wrapping_key;
   if (object.error().kind != ErrorKind::kNotFound) return Fail(object.error());
-  const auto all = objects_->List("");
+  auto all = objects_->List("");
   if (!all) return Fail(all.error());
+  std::erase_if(*all, [](const WrappedKey& one) { return one.wrapping_key.empty(); });
   if (!options_.creates) {
     if (all->empty()) return Fail(Error::Transient("no WrappedKey has the root " + root_.id));
     return all->front().wrapping_key;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <filesystem>
+#include "operator/keys/admin/folder_entries.h"
 #include "operator/keys/model/key_label.h"
 #include "operator/main/keys/service_stores.h"
 #include "src/base/printable.h"
@@ -12,16 +14,23 @@ std::vector<ServiceStores::WrappedPtr> ServiceStores::MakeWrappedStores(kube::Ap
   std::vector<std::string> uris = options_.former_roots;
   if (!options_.root.empty()) uris.insert(uris.begin(), options_.root);
   std::vector<WrappedPtr> stores;
+  const std::string copies = options_.state_dir + "/wrapped/";
+  std::vector<std::string> unused = keys::FolderEntries(copies).value_or(std::vector<std::string>());
   const std::string& region = options_.rules.region;
   for (const std::string& uri : uris) {
     const keys::Root root =
         MakeRoot(uri, options_.state_dir, options_.hsm.pin_retry).value();  // the flag has checked it
     if (std::ranges::any_of(stores, [&](const WrappedPtr& one) { return one->root().id == root.id; })) continue;
+    const std::string folder = DigestOf(region + root.id);
+    std::erase(unused, folder);
     // In a new cluster, a former root has no objects until a backup is restored, so it creates its wrapping key too.
-    stores.push_back(std::make_shared<keys::WrappedStore>(root, keys::ClusterObjects(api, region, root.id),
-                                                          keys::WrappedOptions{region, options_.root_grace, true},
-                                                          clock_));
+    stores.push_back(std::make_shared<keys::WrappedStore>(
+        root, keys::WithVolumeCopies(keys::ClusterObjects(api, region, root.id), copies + folder),
+        keys::WrappedOptions{region, options_.root_grace, true}, clock_));
   }
+  // No destruction would reach the copies of another root. The cluster still has its objects.
+  std::error_code ignored;
+  for (const std::string& folder : unused) std::filesystem::remove_all(copies + folder, ignored);
   return stores;
 }
 
@@ -37,17 +46,20 @@ void ServiceStores::AddFormerRoots() {
   }
 }
 
-// The originals stay, because replicas that have not restarted yet use them. Ledgers move as they do between HSMs.
+// The originals stay, because replicas that have not restarted yet use them. Ledger keys and anchors are copied for
+// replicas that are stopped.
 Status ServiceStores::CopyFormerRoots() {
   for (auto former = uncopied_.begin(); former != uncopied_.end();) {
     if (!(*former)->Probe()) {
       ++former;
       continue;
     }
-    for (const char* prefix : {"rempart/", "rempart-grant/", "rempart-login/"}) {
+    for (const std::string prefix :
+         {"rempart/", "rempart-grant/", "rempart-login/", "rempart-ledger/", "rempart-anchor/"}) {
       const auto theirs = (*former)->List(prefix);
       const auto own = theirs ? wrapped_->List(prefix) : theirs;
       if (!own) return Fail(own.error());
+      if (prefix == "rempart-anchor/" && !own->empty()) continue;  // they have moved on
       for (const std::string& label : *theirs) {
         if (std::ranges::binary_search(*own, label)) continue;
         if (Status copied = wrapped_->CopyFrom(**former, label); !copied) return copied;
@@ -98,6 +110,8 @@ Status ServiceStores::ImportWrapped(const keys::TokenBackup& backup, std::set<st
   const auto copy = OpenWrappedBackup(backup);
   if (!copy) return Fail(copy.error());
   const WrappedPtr target = wrapped_ ? wrapped_ : StoreWithRoot(backup.label).value();
+  for (const char* prefix : {"rempart-grant/", "rempart-login/"})
+    for (const std::string& label : (*copy)->List(prefix).value_or(std::vector<std::string>())) labels.insert(label);
   // A service that waited for its keys has no ledger key yet, and takes the one that auditors know.
   if (const std::string ledger = keys::LedgerKeyLabel(options_.rules.region); (*copy)->Has(ledger).value_or(false))
     labels.insert(ledger);

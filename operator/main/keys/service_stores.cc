@@ -82,8 +82,8 @@ TokenAddress ServiceStores::SoftHsmAt(const std::string& folder) const {
 void ServiceStores::AddVolumeStore(const std::string& name, const std::string& folder) {
   all_.Add({name, folder, [this, folder] {
               TokenAddress address = SoftHsmAt(folder);
-              address.set_first_pin =
-                  embedded();  // never a vendor's PIN, which could then be guessed offline from a backup
+              // Never a vendor's PIN, which could then be guessed offline from a backup.
+              address.set_first_pin = embedded() || (wrapped_ && options_.former.uris.empty());
               return OpenInChild(address, options_.state_dir);
             }});
 }

@@ -19,8 +19,8 @@ from lib.wait import wait_until
 PIN = secrets.token_hex(12)
 
 
-def remove_wrapped_keys(api: Api) -> None:
-    api.as_user(f"system:serviceaccount:{NAMESPACE}:rempart-keys", "system:masters").delete("WrappedKey", "")
+def remove_wrapped_keys(api: Api, **query: Any) -> None:
+    api.as_user(f"system:serviceaccount:{NAMESPACE}:rempart-keys", "system:masters").delete("WrappedKey", "", **query)
 
 
 class Installation:

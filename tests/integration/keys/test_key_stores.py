@@ -78,7 +78,8 @@ def test_move_can_be_rolled_back_and_repeated_with_one_ledger(site: Installation
     service, before = site.service, dict(site.service.flags)
     saved = Path(shutil.copy(service.state / "ledger.pub.pem", work))
     move(site)
-    for service.flags in (before, service.flags):
+    for flags in (before, service.flags):
+        service.flags = flags
         service.restart()
         service.assert_valid(service.use("payments"))
     assert not ledger.records(service.state, event="new-ledger")

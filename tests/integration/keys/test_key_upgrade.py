@@ -12,6 +12,7 @@ from lib.cluster import Cluster
 from lib.key_client import RETRIABLE, KeyServiceError
 from lib.key_service import KeyService
 from lib.paths import ROOT
+from lib.softhsm import SoftHsm
 from lib.tenant_keys import configure_keys, wait_for_key
 from lib.wait import wait_until
 
@@ -58,8 +59,8 @@ def upgrade(request: pytest.FixtureRequest, cluster: Cluster, stopped_service: K
 
 
 def stored_versions(status: Object) -> Objects:
-    """Leaves out lastUsed, which the test's own requests change."""
-    return [{name: value for name, value in one.items() if name != "lastUsed"} for one in status["versions"]]
+    """Leaves out lastUsed, which the test's own requests change, and what earlier versions did not write."""
+    return [{name: value for name, value in one.items() if name not in ("lastUsed", "protection")} for one in status["versions"]]
 
 
 @pytest.mark.parametrize("upgrade", ["keys-v1"], indirect=True)  # later tokens have an anchor, which detects the removed checkpoint
@@ -101,10 +102,12 @@ def test_old_keys_keep_their_versions_over_a_rotation_and_a_restart(api: Api, up
     upgrade.assert_ledger_continues(before)
 
 
-@pytest.mark.parametrize("upgrade", ["keys-v2"], indirect=True)
+@pytest.mark.parametrize("upgrade", ["keys-v2", "keys-v3"], indirect=True)
 def test_old_backup_restores_and_old_certificate_verifies(cluster: Cluster, upgrade: Upgrade) -> None:
     service, backup, certificate = upgrade.service, upgrade.folder / "keys.backup", upgrade.folder / "certificate.json"
     cluster.rempart("key", "verify-certificate", certificate, "--key", service.state / "ledger.pub.pem", "--ledger", service.state / "ledger")
+    service.hsm.replace_tokens(SoftHsm().tokens)  # the volume is lost
+    shutil.rmtree(service.state / "ledger")
     service.start()
     address = ("--address", f"https://{service.host}:{service.port}", "--ca-file", service.ca)
     assert "destroyed keys:\n  acme/destroyed" in cluster.rempart("key", "backup", "--verify", backup, *address).stdout

@@ -105,9 +105,12 @@ def test_keys_outlast_an_unavailable_root_for_the_grace_period(site: Installatio
     assert AT_RISK not in service.metrics()
 
 
-def test_root_changes_and_a_destruction_reaches_the_former_roots_copy(api: Api, site: Installation, kms: CloudKms, root: str) -> None:
+def test_root_changes_and_a_destruction_reaches_the_former_roots_copy(api: Api, site: Installation, kms: CloudKms, root: str,
+                                                                      cleanup: ExitStack) -> None:
     service, key, outputs = site.service, Key(api, "orders"), [site.service.use(*one) for one in SAMPLE_KEYS.items()]
     key.prepare()
+    stopped = second_replica(site, cleanup)
+    stopped.stop()
     new = NssToken().uri.replace("?", ";object=root?")
     assert "not in the HSM" in run("rempart-keys", "check-hsm", "--root", new, status=1).stdout
     run("rempart-keys", "check-hsm", "--root", new, "--create-root")
@@ -120,7 +123,9 @@ def test_root_changes_and_a_destruction_reaches_the_former_roots_copy(api: Api, 
     del service.flags["--former-root"]
     kms.delete(root)
     service.restart()
-    service.assert_valid(*outputs)
+    stopped.flags["--root"] = new
+    stopped.start()
+    stopped.assert_valid(*outputs)
 
     assert len(labels(api, "orders")) == 2
     key.destroy()
@@ -154,8 +159,9 @@ def test_backup_restores_into_an_empty_cluster(api: Api, site: Installation, bac
     site.restore(backup, "--destroyed", work / "orders.json")
     if not keys_come_first:
         declare_keys()
-    site.log_in()
-    service.assert_valid(*outputs)
+    for name in SAMPLE_KEYS:
+        wait_for_key(api, name)
+    service.assert_valid(*outputs)  # with the session from before
     assert not labels(api, "orders")
     service.stop()
     run("kubectl-rempart", "ledger", "verify", service.state / "ledger", "--key", saved)
@@ -175,3 +181,19 @@ def test_object_is_protected_and_cannot_stand_in_for_another(api: Api, site: Ins
     site.service.restart()
     api.wait_for_condition("TenantKey", "orders", "Ready", "acme", reason="KeyMissing")
     site.service.assert_valid(site.service.use("payments"))
+
+
+def test_volume_brings_back_a_lost_object_but_not_a_destroyed_one(api: Api, site: Installation, cleanup: ExitStack) -> None:
+    key, output = Key(api, "orders"), site.service.use("payments")
+    key.prepare()
+    second = second_replica(site, cleanup)
+    second.stop()
+    key.destroy()
+    key.delete()
+    key.delete_approval()
+    site.service.stop()
+    remove_wrapped_keys(api, labelSelector="rempart.dev/key-purpose=rempart")  # as the restore of an older etcd does
+    second.start()
+    second.assert_valid(output)
+    assert labels(api, "payments") and not labels(api, "orders")
+    assert not [file for one in (site.service, second) for file in one.state.glob("wrapped/*/*") if "/orders/" in file.read_text()]

@@ -1,6 +1,5 @@
 """The hold, the pause, the preview and protected deletions, as admins use them."""
 import json
-import re
 from contextlib import ExitStack
 
 import pytest
@@ -15,7 +14,7 @@ from lib.cluster import ClusterClient
 from lib.flux import GitFolder
 from lib.key_client import KeyServiceError
 from lib.net import http_get
-from lib.pages import code_blocks, run_console_block
+from lib.pages import run_console_block
 from lib.paths import ROOT
 from lib.supplier import custom_resource
 from lib.workloads import dry_run, pod, pod_spec

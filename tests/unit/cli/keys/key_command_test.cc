@@ -149,7 +149,7 @@ TEST_F(ForcedBackup, VerifyFailsForAnOutdatedADamagedOrAForeignBackup) {
 }
 
 TEST_F(ForcedBackup, KeepsABackupOfANewerFormat) {
-  out.Write("backup", zstd::Compress(R"({"kind": "RempartKeyBackup", "version": 2})").value());
+  out.Write("backup", zstd::Compress(R"({"kind": "RempartKeyBackup", "version": 3})").value());
   EXPECT_THAT(BackUp(keys::KeyInventory{}).error, HasSubstr("use a newer Rempart"));
 }
 

@@ -10,6 +10,7 @@
 #include "operator/keys/model/signatures.h"
 #include "operator/keys/rsa_stager.h"
 #include "src/base/log.h"
+#include "src/base/write_file.h"
 #include "src/crypto/digest.h"
 #include "src/pkcs11/token_files.h"
 
@@ -17,6 +18,10 @@ namespace rempart {
 namespace {
 
 constexpr char kBackupCopyFolder[] = "/.backup-check", kRefusedPinFile[] = "/refused-pin";
+
+// Says that SoftHSM's token is in use. One that an earlier version left behind at a move may not open, and would make
+// the other replicas unready after a mere upgrade.
+constexpr char kSoftHsmInUseFile[] = "/softhsm-in-use";
 
 void RemoveIfPresent(const std::string& path) {
   std::error_code ignored;
@@ -96,12 +101,23 @@ Status ServiceStores::FindFormerSoftHsm() {
   const bool named = std::ranges::any_of(uris, [](const std::string& uri) {
     return IsSoftHsm(ParseTokenUri(uri).value_or(TokenAddress()).options.module);
   });
+  const std::string note = options_.state_dir + kSoftHsmInUseFile;
+  std::error_code ignored;
+  const bool noted = std::filesystem::exists(note, ignored);
+  if (embedded() && !noted) (void)WriteFile(note, "");  // a full volume must not keep the token closed
   if (embedded() || named || std::getenv("SOFTHSM2_CONF") == nullptr) return {};
   const std::string folder = pkcs11::TokenFiles().WithKeys();
   if (folder.empty()) return {};
   // The module may be a proxy in front of this very token.
   if (Status open = current().Probe(); !open) return open;
-  if (!current().Limits().own_files) AddVolumeStore("softhsm", folder);
+  if (current().Limits().own_files) return {};
+  if (!noted) {
+    const auto moved_earlier = current().Has(keys::LedgerKeyLabel(options_.rules.region, replica_));
+    if (!moved_earlier) return Fail(moved_earlier.error());
+    if (*moved_earlier) return {};
+    if (Status written = WriteFile(note, ""); !written) return written;
+  }
+  AddVolumeStore("softhsm", folder);
   return {};
 }
 

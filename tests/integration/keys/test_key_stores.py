@@ -86,6 +86,16 @@ def test_move_can_be_rolled_back_and_repeated_with_one_ledger(site: Installation
     verify_with(site, saved, work)
 
 
+def test_upgrade_adopts_softhsm_only_if_the_move_is_new(site: Installation) -> None:
+    note = site.service.state / "softhsm-in-use"  # earlier versions do not write it
+    note.unlink()
+    move(site)
+    assert "softhsm" in site.admin("key", "stores").stdout
+    note.unlink()
+    site.service.restart()
+    assert "softhsm" not in site.admin("key", "stores").stdout
+
+
 def test_move_does_not_adopt_a_truncated_ledger(site: Installation) -> None:
     site.service.restart()
     site.service.use("payments")

@@ -17,7 +17,7 @@
 namespace rempart::cli {
 namespace {
 
-constexpr Duration kSyncTimeout = std::chrono::seconds(10);
+constexpr Duration kSyncTimeout = std::chrono::seconds(40);  // a busy API server is slow to load the changed policies
 constexpr Duration kSyncRetry = std::chrono::milliseconds(250);
 constexpr Duration kPolicyRefresh = std::chrono::milliseconds(1200);  // API servers reload their policies each second
 constexpr std::size_t kMaxNodesNamed = 20;

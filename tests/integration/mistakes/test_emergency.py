@@ -178,6 +178,7 @@ def test_only_admins_pause_and_the_pause_ends_by_itself(live: LiveRegion, cleanu
 
 def test_flux_does_not_undo_a_pause(live: LiveRegion, cleanup: ExitStack) -> None:
     git, spec = GitFolder(live.cluster), {"country": "IT", "hosting": {"locations": [{"region": "it", "zones": ["it-1"], "country": "IT"}]}}
+    cleanup.callback(live.cluster.kubectl, "delete", "validatingadmissionpolicy,validatingadmissionpolicybinding", "-l", "rempart.dev/region=italy")
     cleanup.callback(live.cluster.kubectl, "delete", "sovereignregion", "italy", "--ignore-not-found")
     git.commit(custom_resource("SovereignRegion", "italy", spec))
     git.sync()

@@ -48,6 +48,7 @@ def test_backup_is_refused_until_the_service_has_its_pin(cluster: RealCluster, a
     installation.upgrade("--set", "keys.hsm.pinSecretName=new-pin")
     key_command(cluster, "restore", backup, says="does not open with the key service's PIN")
 
+    cleanup.callback(installation.upgrade)
     installation.upgrade("--set", "keys.hsm.formerPinSecretNames={new-pin}")
     key_command(cluster, "restore", backup)
     assert tenant.decrypt("web", "payments", ciphertext) == "secret"

@@ -65,7 +65,7 @@ Result<keys::Root> OpenRootToCheck(const std::string& uri, bool create, Clock& c
   const keys::TokenPtr token = *std::move(opened);
   const Status made = create ? token->Make(address->object, pkcs11::KeyType::kAes256) : Status();
   if (!made && made.error().kind != ErrorKind::kConflict) return Fail(made.error());
-  root->key = keys::HsmRootKey(address->object, [token] { return token; });
+  root->key = keys::HsmRootKey(address->object, [token] { return keys::TokenPtr(token); });
   return root;
 }
 

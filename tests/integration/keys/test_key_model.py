@@ -9,7 +9,7 @@ import random
 import re
 import shutil
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -181,10 +181,13 @@ class Model:
             self.api.delete("TenantKey", output.key, "acme", missing_ok=True)
             configure_keys(self.api, returning=[{"createdUntil": "2100-01-01T00:00:00Z", "use": "FormerKey", "keyUID": uid}])
             Key(self.api, output.key, output.algorithm)
-            self.api.wait_for("TenantKey", output.key, lambda key: field(key, "status.conditions") and
-                              condition(key, "Ready")["reason"] in ("KeyRestored", "FormerKeyMissing"), "acme", what="to be unusable")
-            with pytest.raises(KeyServiceError):
-                self.service.use(output.key, output.algorithm)
+            self.api.wait_for("TenantKey", output.key, lambda key: field(key, "status.state") in ("Destroyed", "Active")
+                              or condition(key, "Ready").get("reason") == "FormerKeyMissing", "acme", what="to be decided")
+            # It is Active with a new key if its name has none, and the service saw it before the entry.
+            verb, body = (("decrypt", {"ciphertext": output.text}) if output.algorithm == AES
+                          else ("verify", {"input": output.input, "signature": output.text}))
+            with suppress(KeyServiceError):
+                assert self.service.call(f"transit/{verb}/{output.key}", body)["data"].get("valid") is False
 
 
 @pytest.mark.parametrize("seed", range(FIRST, LAST + 1))

@@ -145,6 +145,7 @@ std::vector<Kind> AllKinds() {
       {.resource = api::kReleases, .seen = {{Gate::kRempart, {"status"}}}, .custom = true},
       {.resource = api::kReleaseApprovals, .custom = true},
       {.resource = api::kKeyDestructions, .custom = true},
+      {.resource = {"rempart.dev", "v1alpha1", "wrappedkeys", "WrappedKey", false}, .custom = true},
       {.resource = api::kSupportAccesses, .custom = true},
 
       {.resource = api::kPods,

@@ -62,7 +62,8 @@ def test_install_yaml_has_no_secret_and_no_helm_metadata(install_yaml: str) -> N
 def test_install_yaml_gives_a_working_operator(cluster: Cluster, api: Api, install_yaml: str, cleanup: ExitStack) -> None:
     cluster.kubectl("apply", "--server-side", "-f", "-", stdin=install_yaml)
     without_namespace = install_yaml.split("\n---\n", 1)[1]
-    cleanup.callback(cluster.kubectl, "delete", "--wait=false", "-f", "-", stdin=without_namespace)
+    cleanup.callback(wait_until, "the API server to unload the region's deletion policy", retry=(AssertionError,),
+                     attempt=lambda: cluster.kubectl("delete", "--wait=false", "--ignore-not-found", "-f", "-", stdin=without_namespace))
     assert schemas(api.items(CRD)) == schemas(load(*CRDS.glob("*.yaml")))
     wait_for_rollout(api, "Deployment", "rempart", NAMESPACE)
     cleanup.enter_context(cluster.start_operator(as_chart=True))

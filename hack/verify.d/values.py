@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 import yaml
 
 UNKNOWN = "unknownMember"
-ENTRY = {"good", "bad", "with", "unseen"}
+ENTRY = {"good", "bad", "with", "unseen", "apart"}
 
 
 class Helm:
@@ -162,7 +162,8 @@ def cases_of(helm, table, objects, leaves):
             yield f"{dotted}: {json.dumps(value)}", check_good, set_in(base, path, value), None if "unseen" in entry else seen_without[key]
         for value in entry["bad"]:
             yield f"{dotted}: {json.dumps(value)}", check_bad, set_in(base, path, value), path
-        everything = set_in(everything, path, entry["good"][0])
+        if "apart" not in entry:
+            everything = set_in(everything, path, entry["good"][0])
     for path in sorted(objects):
         yield f"{'.'.join(path + (UNKNOWN,))}: 1", check_bad, set_in({}, path + (UNKNOWN,), 1), path + (UNKNOWN,)
     yield "all first good values", check_good, everything, None

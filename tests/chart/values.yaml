@@ -4,6 +4,7 @@
 #   bad    refused, with an error that names the value
 #   with   other values that are set with it
 #   unseen why nothing that is rendered shows it
+#   apart  why it is not tried together with all other values
 # null, and unknown members beside each, are tried without being listed.
 
 global:
@@ -266,10 +267,12 @@ keys.hsm.former:
   good: [[{module: /opt/hsm/libold.so, token: old, pinSecretName: old-pin, iv: theirs-at-end, reserved: "a='b c'&d"}]]
   bad: [[{module: /opt/hsm/libold.so, token: old}]]
 keys.root.uri:
+  apart: it excludes keys.hsm.module
   with: &wrapped {keys: {<<: *enabled, replicas: 2, root: &root {uri: "https://kms.example/api/d/v1/servicekey/k", secretName: root}}}
   good: ["https://kms.example/key-manager/v1alpha1/regions/fr-par/keys/k", "pkcs11:token=t;object=k?module-path=/opt/hsm/lib.so"]
   bad: ["http://kms.example/api/d/v1/servicekey/k", "pkcs11:token=t"]
 keys.root.secretName:
+  apart: it needs keys.root.uri
   with: *wrapped
   good: [other]
   bad: [Other]

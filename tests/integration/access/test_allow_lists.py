@@ -33,7 +33,8 @@ CLOSED = {
     "sovereignregions": [
         "exemptNamespaces", "hosting.attestation.authorities", "hosting.locations.zones", "images.released", "keys.allowedKeys",
         "keys.allowedStores", "network.ingressAnnotations", "network.loadBalancerAnnotations", "network.loadBalancerClasses",
-        "network.podNetworks", "storage.inlineDrivers", "tenantKeys.returning", "unrestricted", "access.support.approvers",
+        "network.podNetworks", "storage.inlineDrivers", "tenantKeys.returning", "tenantKeys.returning.otherKeyUIDs", "unrestricted",
+        "access.support.approvers",
         "access.identity.except", "access.identity.issuers", "access.support.staff", "storage.encryptingDrivers", "storage.encryptingDrivers.values",
     ],
     "hostingprofiles": ["locations", "locations.zones"],

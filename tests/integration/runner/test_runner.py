@@ -29,7 +29,7 @@ class Checkout:
             self.stub(f"build/bin/{name}", PASSING_GTEST)
             self.stub(f"build/tsan/bin/{name}", PASSING_GTEST)
         for feature in (*FEATURES, "../chart"):
-            self.cases(feature, "def test_reception(): pass")
+            self.cases(feature, "def test_reception_store(): pass")
 
     def stub(self, name: str, text: str) -> None:
         path = self.root / name

@@ -79,7 +79,8 @@ Policy DeletionPolicyOf(const api::SovereignRegion& region) {
                     of_chart, name),
         {"deleting this airlock deletes its release history",
          "supprimer ce sas supprime l'historique de ses versions"}}});
-  // A replace from a manifest is told from `resume` by the finalizers, which it drops too.
+  // A replace from a manifest is told from `resume` by the finalizers, which it drops too. A spec that a damaged CRD
+  // admitted may be no map, and an error here would deny the removal of that region's finalizer.
   Json& spec = policy.policy["spec"];
   spec["matchConstraints"]["resourceRules"].push_back({{"apiGroups", Json::array({api::kGroup})},
                                                        {"apiVersions", Json::array({"*"})},
@@ -87,7 +88,8 @@ Policy DeletionPolicyOf(const api::SovereignRegion& region) {
                                                        {"resources", Json::array({api::kRegions.plural})}});
   spec["validations"].push_back(
       {{"expression",
-        "object == null || !has(variables.old.spec.pause) || has(dyn(object).spec.pause) || "
+        "object == null || !has(variables.old.spec) || type(variables.old.spec) != map || "
+        "!has(variables.old.spec.pause) || has(dyn(object).spec.pause) || "
         "!has(variables.old.metadata.finalizers) || has(dyn(object).metadata.finalizers)"},
        {"reason", "Forbidden"},
        {"message", api::Say(region.rules.language,

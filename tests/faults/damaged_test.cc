@@ -316,6 +316,9 @@ TEST_F(DamagedResources, GetConditionsAndTheOthersAreLookedAfter) {
     Make(api::kWorkloads, "deep",
          R"({"region":")" + id_ + R"(","template":{"spec":{"volumes":)" + std::string(1000, '[') +
              std::string(1000, ']') + "}}}");
+    // Few seeds replace a whole spec. Admission policies that read it must not keep such a region from being deleted.
+    for (const auto& [name, spec] : {std::pair{"-list", "[1]"}, {"-text", R"("a")"}, {"-null", "null"}, {"-one", "1"}})
+      Make(api::kRegions, id_ + name, spec);
     for (int i = 0; i < kObjects; ++i) {
       MakeAny(i);
       if (i == kObjects / 2) {

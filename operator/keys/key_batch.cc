@@ -24,18 +24,26 @@ Status CheckVersionActive(const api::TenantKey& key, std::int64_t version) {
   return Fail(std::move(error));
 }
 
+// A lost version is no 400, for which clients may discard a ciphertext: a restore can bring the version back.
+Error WhyVersionIsAbsent(const api::TenantKey& key, const KeyVersions& stored_key, std::int64_t version) {
+  if (version <= 0 || version > stored_key.latest().version) return NoVersion(stored_key, version);
+  if (Status active = CheckVersionActive(key, version); !active) return std::move(active).error();
+  Error error = Error::Transient(fmt::format("version {} of the key {} is missing from the HSM: restore a backup",
+                                             version, key.meta.key.ToString()));
+  error.reason = ToString(Reason::kKeyMissing);
+  return error;
+}
+
 }  // namespace
 
 Error NoVersion(const KeyVersions& stored_key, std::int64_t version) {
-  if (version > 0 && version < stored_key.latest().version)
-    return Error::Invalid(fmt::format("the key has no version {} any more: it is missing from the HSM", version));
   return Error::Invalid(fmt::format("the key has no version {}: its versions are {} to {}", version,
                                     stored_key.versions.front().version, stored_key.latest().version));
 }
 
 Result<const StoredVersion*> KeyToUse(const api::TenantKey& key, const KeyChoice& choice, std::int64_t version) {
   const StoredVersion* stored = choice.versions->Find(version);
-  if (stored == nullptr) return Fail(NoVersion(*choice.versions, version));
+  if (stored == nullptr) return Fail(WhyVersionIsAbsent(key, *choice.versions, version));
   if (Status active = CheckVersionActive(key, stored->version); !active) return Fail(std::move(active).error());
   return stored;
 }
@@ -47,7 +55,7 @@ Result<std::vector<const StoredVersion*>> KeysOfVersion(const api::TenantKey& ke
   for (const KeyVersionsPtr& stored_key : choice.All())
     if (stored_key->algorithm == key.algorithm)
       std::ranges::copy(stored_key->FindAll(version), std::back_inserter(keys));
-  if (keys.empty()) return Fail(NoVersion(*choice.versions, version));
+  if (keys.empty()) return Fail(WhyVersionIsAbsent(key, *choice.versions, version));
   if (Status active = CheckVersionActive(key, version); !active) return Fail(std::move(active).error());
   return keys;
 }

@@ -137,10 +137,11 @@ Verdict KeyMissing(Language language) {
   return {Verdict::Kind::kStalled, "Invalid", "KeyMissing",
           Say(language,
               "the HSM does not have the key that this status names: connect the key service to the HSM or token that "
-              "has it, or restore a backup. No other key is created in its place; for a new one, delete the TenantKey "
-              "and create it again",
+              "has it, or restore a backup. kubectl rempart key stores shows whether a former store is unavailable. "
+              "No other key is created in its place; for a new one, delete the TenantKey and create it again",
               "le HSM n'a pas la clé dont parle ce statut : donnez au service de clés le HSM, ou le jeton, qui "
-              "l'a. Aucune autre n'est faite à sa place ; pour une nouvelle clé refaites la TenantKey"),
+              "l'a. kubectl rempart key stores montre si un ancien magasin est indisponible. Aucune autre clé n'est "
+              "faite à sa place ; pour une nouvelle clé refaites la TenantKey"),
           nullptr};
 }
 

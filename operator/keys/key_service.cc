@@ -206,8 +206,12 @@ Status KeyService::Authenticate(RequestContext& context) {
   }
   context.session = *std::move(session);
   if (!context.session) {
-    const std::string why = context.caller.token.empty() ? "the request has no token: log in first"
-                                                         : "the token is unknown or has expired: log in again";
+    // Not a 503 for an unavailable store: a client that logs in after a 403 gets a token from the current one.
+    const char* why = "the token is unknown or has expired: log in again";
+    if (context.caller.token.empty())
+      why = "the request has no token: log in first";
+    else if (!options_.has_all_stores())
+      why = "the token is unknown or has expired, or needs a former key store that is unavailable: log in again";
     return Fail(Refuse(context, {Reason::kNoSession, Error::Denied(why)}));
   }
   return CheckPod(context);

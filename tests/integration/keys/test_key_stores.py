@@ -11,7 +11,8 @@ from key_installation import Installation
 
 from lib import ledger
 from lib.api import VERSION, Api, field
-from lib.key_client import RETRIABLE, TemporaryError, b64
+from lib.cluster import Cluster
+from lib.key_client import RETRIABLE, KeyServiceError, TemporaryError, b64
 from lib.key_consents import Key, grant_roles
 from lib.key_service import KeyService
 from lib.nss import NssToken
@@ -72,6 +73,38 @@ def test_former_store_that_fails_costs_only_its_own_keys(api: Api, site: Install
     service.hsm.pin_file.write_text(pin)
     api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="Active")
     service.assert_valid(old)
+
+
+def test_token_of_a_former_store_that_does_not_open_is_told_to_log_in(api: Api, site: Installation) -> None:
+    service = site.service
+    move(site)
+    service.rotate("payments")
+    pin, old_token = service.hsm.pin_file.read_text(), service.token
+    service.hsm.pin_file.unlink()
+    service.restart()
+    with pytest.raises(KeyServiceError, match="403.*former key store that is unavailable"):
+        service.use("payments")
+    service.login(api)
+    output = service.use("payments")
+    service.hsm.pin_file.write_text(pin)
+    api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="Active")
+    service.token = old_token
+    wait_until("the old token", lambda: service.use("payments"), retry=(KeyServiceError,))
+    service.assert_valid(output)
+
+
+def test_lost_version_is_unavailable_until_it_is_retired(api: Api, cluster: Cluster, site: Installation) -> None:
+    service, old = site.service, site.service.use("payments")
+    move(site)
+    service.rotate("payments")
+    site.change_stores("remove-store", "softhsm", "--force")
+    api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="OlderKeyMissing")
+    service.login(api)
+    with pytest.raises(TemporaryError, match="version 1 .* is missing from the HSM"):
+        service.call("transit/decrypt/payments", {"ciphertext": old.text})
+    cluster.rempart("key", "retire", "payments", "-n", "acme", "--below", "2")
+    with pytest.raises(KeyServiceError, match="400.*retired"):
+        service.call("transit/decrypt/payments", {"ciphertext": old.text})
 
 
 def test_move_can_be_rolled_back_and_repeated_with_one_ledger(site: Installation, work: Path) -> None:

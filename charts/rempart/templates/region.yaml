@@ -42,6 +42,10 @@ metadata:
   annotations:
     # Uninstalling the operator does not lift a perimeter; and it is the operator that would have to let the region go.
     helm.sh/resource-policy: keep
+    {{- with .spec.enforcement }}
+    # Tells the preview of an edit that values without this field would reset it.
+    rempart.dev/enforcement-in-values: {{ . | quote }}
+    {{- end }}
 spec:
   {{- toYaml (omit .spec "helmRevision") | nindent 2 }}
   {{- /* Lets `helm rollback` remove allow-lists. Server-side apply would fail on a CRD that lacks the field. */}}

@@ -101,6 +101,12 @@ Result<std::set<std::string>> CurrentViolations(const EnforceDeps& deps, const a
 
 // Otherwise a manifest has set it, and the same manifest without the field resets it.
 bool IsModeSetByHand(const Json& region) {
+  // Helm 3 and client-side apply do not come to own a field that already has their value.
+  const Json& annotations = ValueAt(region, {"metadata", "annotations"});
+  const Json applied =
+      ParseJson(MemberText(annotations, "kubectl.kubernetes.io/last-applied-configuration")).value_or(Json());
+  if (annotations.contains("rempart.dev/enforcement-in-values") || ValueAt(applied, {"spec"}).contains("enforcement"))
+    return false;
   const Json& entries = ValueAt(region, {"metadata", "managedFields"});
   return std::none_of(entries.begin(), entries.end(), [](const Json& entry) {
     const std::string manager = MemberText(entry, "manager");

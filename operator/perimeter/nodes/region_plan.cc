@@ -473,12 +473,16 @@ api::Health HealthOf(const Facts& facts, const Condition& ready, const Json& con
 }
 
 void PlanHoldAndPause(const Facts& facts, RegionPlan& plan) {
+  constexpr std::chrono::hours kMaxClockSkew{1};
   plan.held_nodes = facts.hold.nodes;
   plan.wake_nodes = plan.wake_nodes || (facts.hold.nodes > 0 && facts.hold.has_others);
   const auto& pause = facts.region.pause;
   if (!pause) return;
   for (const WallTime time : {pause->WarnAt(), pause->until})
     if (facts.now < time) LookAgain(plan, time - facts.now);
+  // A pause applies at once, so a mistyped year would make it last a year. Removing it could evict in an emergency.
+  if (pause->since > facts.now + kMaxClockSkew)
+    plan.corrected_pause = api::Pause{facts.now, facts.now + (pause->until - pause->since), pause->reason};
   // An invalid spec cannot be compiled, so its policies keep warning. The pause then shows as overdue.
   plan.ends_pause = facts.now >= pause->until && SpecProblem(facts.region).empty();
 }

@@ -52,7 +52,8 @@ struct RegionPlan {
   // Its profile has expired, and nodes still carry its label: no change of an object tells them of that. The same of
   // nodes that were lost just before a hold began.
   bool wake_nodes = false;
-  bool ends_pause = false;  // spec.pause has expired: remove it, which enqueues every controller
+  bool ends_pause = false;                    // spec.pause has expired: remove it, which enqueues every controller
+  std::optional<api::Pause> corrected_pause;  // spec.pause is dated in the future: replace its times
   std::size_t held_nodes = 0;
   // Before the region's profile expires, an attestation of one of its nodes ends (or soon will), or the proof of its
   // gate is too old; every other input is watched.

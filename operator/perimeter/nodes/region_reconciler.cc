@@ -186,8 +186,8 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
     context.Wrote(caches_.regions, *written);
   }
   for (auto& event : plan.events) events_.Record(std::move(event));  // what a status says that was written
-  if (plan.ends_pause) {
-    if (auto ended = EndPause(*region, context); !ended) return Fail(std::move(ended.error()));
+  if (plan.ends_pause || plan.corrected_pause) {
+    if (auto done = WritePause(*region, plan.corrected_pause, context); !done) return Fail(std::move(done.error()));
   }
   // Last: taking the finalizer off may end the object.
   if (plan.finalizer == false) {
@@ -217,14 +217,21 @@ Result<bool> RegionReconciler::ObserveDeletion(RegionObservation& observed, cons
   return lists && observed.InUse();
 }
 
-Status RegionReconciler::EndPause(const api::SovereignRegion& region, kube::ReconcileContext& context) {
+Status RegionReconciler::WritePause(const api::SovereignRegion& region, const std::optional<api::Pause>& pause,
+                                    kube::ReconcileContext& context) {
   // The test fails if an admin has just extended the pause.
-  const Json patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", region.meta.generation}},
-                                  {{"op", "remove"}, {"path", "/spec/pause"}}});
+  Json patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", region.meta.generation}}});
+  if (pause) {
+    patch.push_back({{"op", "replace"}, {"path", "/spec/pause/since"}, {"value", FormatTime(pause->since)}});
+    patch.push_back({{"op", "replace"}, {"path", "/spec/pause/until"}, {"value", FormatTime(pause->until)}});
+  } else {
+    patch.push_back({{"op", "remove"}, {"path", "/spec/pause"}});
+  }
   auto reply = api_.Patch(api::kRegions, region.meta.key, kube::PatchType::kJson, patch.dump(), false, context.stop());
   if (!reply) return Fail(std::move(reply.error()));
   if (const auto version = kube::ResourceVersionOf(reply->body)) context.Wrote(caches_.regions, *version);
-  log::Warn("the pause has expired", {{"region", region.meta.key.name}});
+  log::Warn(pause ? "the pause was dated in the future, and now counts from this time" : "the pause has expired",
+            {{"region", region.meta.key.name}});
   return {};
 }
 

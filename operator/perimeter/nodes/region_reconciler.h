@@ -57,7 +57,9 @@ class RegionReconciler {
                                        kube::ReconcileContext& context);
   // Returns whether only pods that no watch reports keep the deleted region in use.
   Result<bool> ObserveDeletion(RegionObservation& observed, const std::stop_token& stop);
-  Status EndPause(const api::SovereignRegion& region, kube::ReconcileContext& context);
+  // Sets the times of spec.pause, or removes it.
+  Status WritePause(const api::SovereignRegion& region, const std::optional<api::Pause>& pause,
+                    kube::ReconcileContext& context);
   void CountMetrics(const std::string& region, std::size_t qualified, std::size_t outside);
   void NoteNodes(const std::string& region, bool any);
 

@@ -176,6 +176,13 @@ def test_only_admins_pause_and_the_pause_ends_by_itself(live: LiveRegion, cleanu
     live.wait("the events", lambda: {"Paused", "PauseEnding", "PauseEnded"} <= {one["reason"] for one in live.api.items("Event", "default")})
 
 
+def test_pause_with_a_mistyped_year_ends_after_its_length(live: LiveRegion) -> None:
+    pause = {"since": "2100-01-01T00:00:00Z", "until": "2100-01-01T00:00:04Z", "reason": "a typo"}
+    live.api.patch("SovereignRegion", "france", {"spec": {"pause": pause}})
+    live.wait("the end", lambda: "pause" not in live.region()["spec"])
+    live.wait_until_green()
+
+
 def test_flux_does_not_undo_a_pause(live: LiveRegion, cleanup: ExitStack) -> None:
     git, spec = GitFolder(live.cluster), {"country": "IT", "hosting": {"locations": [{"region": "it", "zones": ["it-1"], "country": "IT"}]}}
     cleanup.callback(live.cluster.kubectl, "delete", "validatingadmissionpolicy,validatingadmissionpolicybinding", "-l", "rempart.dev/region=italy")
@@ -221,6 +228,17 @@ def test_preview_reads_values_manifests_and_profiles(live: LiveRegion) -> None:
     assert "did you mean images" in preview(edited("imges", to={}), status=2)
     assert "would be held" in preview(with_value(live.api.get("HostingProfile", "own"), ("spec", "expires"), "2020-01-01T00:00:00Z"))
     assert live.region()["metadata"]["generation"] == generation
+
+
+def test_preview_knows_that_values_without_the_mode_reset_it(live: LiveRegion, cleanup: ExitStack) -> None:
+    without = with_value(live.values, ("region", "spec", "enforcement"), REMOVED)
+    preview = ("enforce", "france", "--dry-run", "-f", "-")
+    edit_values(without, live, cleanup)
+    live.cluster.kubectl("patch", "sovereignregion", "france", "--type=merge", "-p", '{"spec": {"enforcement": "Enforce"}}')
+    live.wait_until_green()
+    live.cluster.rempart(*preview, stdin=json.dumps(without))
+    live.helm(live.values)  # sets the mode that the region already has
+    assert "would stop enforcing" in live.cluster.rempart(*preview, stdin=json.dumps(without), status=1).stdout
 
 
 def test_uninstall_and_a_deleted_namespace_lose_no_key(live: LiveRegion) -> None:

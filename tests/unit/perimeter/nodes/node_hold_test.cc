@@ -190,5 +190,16 @@ TEST_F(NodeHoldTest, PauseWarnsAndThenEnds) {
   EXPECT_TRUE(PlanStatus().ends_pause);
 }
 
+TEST_F(NodeHoldTest, PauseDatedInTheFutureKeepsItsLengthFromNow) {
+  Pause();
+  now -= 1h;
+  EXPECT_FALSE(PlanStatus().corrected_pause) << "the admin's clock may be ahead";
+  now -= 365 * 24h;
+  const RegionPlan plan = PlanStatus();
+  EXPECT_FALSE(plan.ends_pause);
+  EXPECT_EQ(plan.corrected_pause.value_or(api::Pause()).since, now);
+  EXPECT_EQ(plan.corrected_pause.value_or(api::Pause()).until, now + 4h);
+}
+
 }  // namespace
 }  // namespace rempart::perimeter::node_hold_test

@@ -82,7 +82,7 @@ def test_token_of_a_former_store_that_does_not_open_is_told_to_log_in(api: Api, 
     pin, old_token = service.hsm.pin_file.read_text(), service.token
     service.hsm.pin_file.unlink()
     service.restart()
-    with pytest.raises(KeyServiceError, match="403.*former key store that is unavailable"):
+    with pytest.raises(KeyServiceError, match=r"403.*former key store that is unavailable"):
         service.use("payments")
     service.login(api)
     output = service.use("payments")
@@ -100,10 +100,10 @@ def test_lost_version_is_unavailable_until_it_is_retired(api: Api, cluster: Clus
     site.change_stores("remove-store", "softhsm", "--force")
     api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="OlderKeyMissing")
     service.login(api)
-    with pytest.raises(TemporaryError, match="version 1 .* is missing from the HSM"):
+    with pytest.raises(TemporaryError, match=r"version 1 .* is missing from the HSM"):
         service.call("transit/decrypt/payments", {"ciphertext": old.text})
     cluster.rempart("key", "retire", "payments", "-n", "acme", "--below", "2")
-    with pytest.raises(KeyServiceError, match="400.*retired"):
+    with pytest.raises(KeyServiceError, match=r"400.*retired"):
         service.call("transit/decrypt/payments", {"ciphertext": old.text})
 
 

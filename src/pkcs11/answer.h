@@ -20,6 +20,9 @@ enum class Standing {
   kBusy,   // it is valid, but the HSM opens no further session
 };
 
+// The reason of a kLost that a caller has asked for. It is no fault, so it causes no backoff.
+inline constexpr char kReconnectRequested[] = "ReconnectRequested";
+
 struct Failure {
   Error error;
   Standing standing = Standing::kSound;

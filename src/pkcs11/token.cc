@@ -226,8 +226,9 @@ class ModuleToken final : public Token {
     return engine->generation.WhileReconnecting(engine->options.deadline, [&] {
       return Ask<void>([first = true](Lane&) mutable -> Answer<void> {
         if (!std::exchange(first, false)) return {};
-        return std::unexpected(
-            Failure{Error::Transient("the session may not show keys that another process created"), Standing::kLost});
+        Error why = Error::Transient("the session may not show keys that another process created");
+        why.reason = kReconnectRequested;
+        return std::unexpected(Failure{std::move(why), Standing::kLost});
       });
     });
   }

@@ -259,7 +259,8 @@ int WorkerPool::AllowedCalls() const {
 void WorkerPool::Lose(const Error& why) {
   if (state_ != State::kUp) return;
   state_ = State::kUnavailable;
-  next_try_ = clock_.Mono() + Pause(++failed_);
+  next_try_ = clock_.Mono();
+  if (why.reason != kReconnectRequested) next_try_ += Pause(++failed_);
   why_ = Error::Transient("lost the connection to the HSM; reconnecting: " + why.message);
   log::Warn("reconnecting to the HSM", {{"token", options_.label}, {"error", why}});
 }

@@ -110,6 +110,18 @@ TEST_F(TokenTest, KeepsKeysOverARestart) {
   EXPECT_EQ(token_->Decrypt("payments", sealed, "").value(), "text");
 }
 
+TEST_F(TokenTest, ReconnectsThatOverlapCauseNoBackoff) {
+  std::vector<std::jthread> callers(4);
+  for (std::jthread& caller : callers) {
+    caller = std::jthread([this] {
+      for (int i = 0; i < 10; ++i) {
+        const Status again = token_->Reconnect();
+        ASSERT_TRUE(again) << again.error().ToString();
+      }
+    });
+  }
+}
+
 TEST_F(TokenTest, AnotherProcessCanRenameAStagedKey) {
   ASSERT_TRUE(token_->Stage("staged/aes", KeyType::kAes256));
   ASSERT_TRUE(token_->Stage("staged/ec", KeyType::kEcP256));

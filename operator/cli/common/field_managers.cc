@@ -58,10 +58,7 @@ std::string FindReverter(const Json& object, const PatchedField& field) {
   for (const Json& entry : entries)
     if (AppliesOtherValue(entry, field)) return MemberText(entry, "manager");
   // Client-side apply also owns defaulted fields, so only its annotation says what the manifest has.
-  const Json applied =
-      ParseJson(
-          TextView(ValueAt(object, {"metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"})))
-          .value_or(Json());
+  const Json applied = LastApplied(object);
   if (const Json* value = FindAtPath(applied, field.path, ""); value == nullptr || *value == field.value) return {};
   for (const Json& entry : entries)
     if (MemberText(entry, "manager").starts_with("argocd")) return MemberText(entry, "manager");
@@ -80,6 +77,11 @@ std::string DescribeReverter(const std::string& manager, const Json& object) {
 }
 
 }  // namespace
+
+Json LastApplied(const Json& object) {
+  const Json& text = ValueAt(object, {"metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"});
+  return ParseJson(TextView(text)).value_or(Json());
+}
 
 Json RenamePluginManager(const Json& object) {
   Json entries = Json::array(), own;

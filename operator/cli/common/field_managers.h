@@ -17,6 +17,9 @@ inline constexpr const char* kPluginManagerQuery = "fieldManager=rempart-plugin"
 // there is nothing to rename.
 Json RenamePluginManager(const Json& object);
 
+// Returns the manifest of the last client-side `kubectl apply`; null if there was none.
+Json LastApplied(const Json& object);
+
 struct GitConflict {
   bool syncs = false;   // a controller reverts the change by itself, and not only at somebody's next apply
   std::string message;  // who sets which field, and what to commit; with a final newline

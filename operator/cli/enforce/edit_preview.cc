@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "operator/cli/common/field_managers.h"
 #include "operator/cli/enforce/impact.h"
 #include "operator/cli/enforce/region_edit.h"
 #include "operator/perimeter/qualification/attestation_check.h"
@@ -102,10 +103,9 @@ Result<std::set<std::string>> CurrentViolations(const EnforceDeps& deps, const a
 // Otherwise a manifest has set it, and the same manifest without the field resets it.
 bool IsModeSetByHand(const Json& region) {
   // Helm 3 and client-side apply do not come to own a field that already has their value.
-  const Json& annotations = ValueAt(region, {"metadata", "annotations"});
-  const Json applied =
-      ParseJson(MemberText(annotations, "kubectl.kubernetes.io/last-applied-configuration")).value_or(Json());
-  if (annotations.contains("rempart.dev/enforcement-in-values") || ValueAt(applied, {"spec"}).contains("enforcement"))
+  const Json applied = LastApplied(region);
+  if (ValueAt(region, {"metadata", "annotations"}).contains("rempart.dev/enforcement-in-values") ||
+      ValueAt(applied, {"spec"}).contains("enforcement"))
     return false;
   const Json& entries = ValueAt(region, {"metadata", "managedFields"});
   return std::none_of(entries.begin(), entries.end(), [](const Json& entry) {

@@ -241,6 +241,19 @@ def test_preview_knows_that_values_without_the_mode_reset_it(live: LiveRegion, c
     assert "would stop enforcing" in live.cluster.rempart(*preview, stdin=json.dumps(without), status=1).stdout
 
 
+def test_preview_knows_that_client_side_apply_resets_the_mode(live: LiveRegion, cleanup: ExitStack) -> None:
+    spec = {"country": "ES", "hosting": {"locations": [{"region": "es", "zones": ["es-1"], "country": "ES"}]}}
+    without, enforcing = (json.dumps(custom_resource("SovereignRegion", "spain", spec | mode)) for mode in ({}, {"enforcement": "Enforce"}))
+    preview = ("enforce", "spain", "--dry-run", "-f", "-")
+    cleanup.callback(live.cluster.kubectl, "delete", "validatingadmissionpolicy,validatingadmissionpolicybinding", "-l", "rempart.dev/region=spain")
+    cleanup.callback(live.cluster.kubectl, "delete", "sovereignregion", "spain", "--ignore-not-found")
+    live.cluster.kubectl("apply", "-f", "-", stdin=without)
+    live.cluster.kubectl("patch", "sovereignregion", "spain", "--type=merge", "-p", '{"spec": {"enforcement": "Enforce"}}')
+    assert "would stop enforcing" not in live.cluster.rempart(*preview, stdin=without).stdout
+    live.cluster.kubectl("apply", "-f", "-", stdin=enforcing)
+    assert "would stop enforcing" in live.cluster.rempart(*preview, stdin=without, status=1).stdout
+
+
 def test_uninstall_and_a_deleted_namespace_lose_no_key(live: LiveRegion) -> None:
     manifest = live.cluster.helm("get", "manifest", "rempart", "-n", NAMESPACE).stdout
     assert "add -f or --reuse-values" in live.helm({"image": live.values["image"]}, status=1).stderr

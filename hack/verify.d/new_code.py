@@ -14,7 +14,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BASE = "c21a263e05468f333b4710b97ff4489e33cd1aa6"
 # `hack/verify --fast` runs clang-tidy only over what is new or changed since this later commit.
-FAST_TIDY_BASE = "6d0b39f14e15ba02d2cbad8351a19fc2cec7f6c6"
+FAST_TIDY_BASE = "f502aed5660d8b6f2af2c5dd5f4a0d0c755e379c"
 PLACE = re.compile(r"^\s*(#\s*include\b.*|(using )?namespace\b.*)$|(^|\s)//.*$", re.MULTILINE)
 
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include "operator/airlock/rollout/version.h"
@@ -25,8 +26,15 @@ airlock::RestoredRelease MakeRestored(const api::Release& release, bool proven) 
 Status AddFromHistory(const airlock::History& history, const std::string& channel, const ReleasesByName& present,
                       RestoredByName& restored) {
   std::map<std::string, const airlock::HistoryEntry*> latest;
-  for (const airlock::HistoryEntry& entry : history)
-    if (channel.empty() || entry.channel == channel) latest[entry.release] = &entry;
+  // The file may join several archives, in any order. Within one second, a failure wins.
+  const auto order = [](const airlock::HistoryEntry& entry) {
+    return std::tuple(entry.since, entry.attempt, entry.Failed(), entry.state, entry.images.size());
+  };
+  for (const airlock::HistoryEntry& entry : history) {
+    if (!channel.empty() && entry.channel != channel) continue;
+    const airlock::HistoryEntry*& kept = latest[entry.release];
+    if (kept == nullptr || order(*kept) < order(entry)) kept = &entry;
+  }
   std::vector<const airlock::HistoryEntry*> entries;
   entries.reserve(latest.size());
   for (const auto& [name, entry] : latest) entries.push_back(entry);

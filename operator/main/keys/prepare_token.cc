@@ -3,15 +3,14 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <string>
+#include <string_view>
 
-#include "src/base/read_file.h"
+#include "operator/keys/hsm/hsm.h"
 #include "src/daemon/command_line.h"
 #include "src/pkcs11/prepare_token.h"
 
 namespace rempart {
 namespace {
-
-constexpr std::size_t kMaxPin = 1024;
 
 int Complain(const Error& error) {
   std::fprintf(stderr, "rempart-keys prepare-token: %s\n", error.message.c_str());
@@ -35,12 +34,11 @@ int RunPrepareToken(int argc, const char* const* argv) {
     std::fputs(end->text.c_str(), end->exit_code == 0 ? stdout : stderr);
     return end->exit_code;
   }
-  auto content = ReadFile(pin_file, kMaxPin);
-  if (!content) return Complain(content.error());
-  const crypto::Secret pin(std::string_view(*content).substr(0, content->find_first_of("\r\n")));
-  crypto::WipeBytes(*content);
-  if (pin.empty()) return Complain(Error::Invalid("--hsm-pin-file: its first line, the PIN, is empty"));
-  const auto made = pkcs11::PrepareToken(module, label, pin, pin);
+  const auto pin = keys::ReadPinFile(pin_file);
+  if (!pin) return Complain(pin.error());
+  if (pin->view().find_first_of("\r\n") != std::string_view::npos)
+    return Complain(Error::Invalid("--hsm-pin-file: has several lines: leave only the PIN in it"));
+  const auto made = pkcs11::PrepareToken(module, label, *pin, *pin);
   if (!made) return Complain(made.error());
   std::printf("token %s: %s\n", label.c_str(), *made ? "created" : "already exists");
   return 0;

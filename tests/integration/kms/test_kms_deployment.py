@@ -17,6 +17,12 @@ def test_only_rempart_keys_loads_grpc() -> None:
     assert [one for one in programs if re.search("lib(grpc|gpr|protobuf)", run("ldd", shutil.which(one)).stdout)] == ["rempart-keys"]
 
 
+def test_token_is_not_created_with_a_pin_that_the_service_would_read_differently(plugin: KmsPlugin) -> None:
+    pin = plugin.tokens.parent / "two-lines"
+    pin.write_text("example-pin\n  \n")
+    assert "several lines" in run(plugin.program, "prepare-token", "--hsm-token", "other", "--hsm-pin-file", pin, env=plugin.env, status=1).stderr
+
+
 def test_wrong_command_line_is_rejected(plugin: KmsPlugin) -> None:
     for words, hint in (("rotat", "unknown command"), ("retire", "VERSION is required"), (f"--socket unix://{plugin.socket}", "path of a file"),
                         ("list --node a/b", "--node"), ("list --hsm-deadline 1h", "--hsm-deadline"), ("init now", "unknown argument"),

@@ -34,6 +34,10 @@ std::string RegistryOf(const std::string& image) {
 
 // "spec.template.spec.containers[0].image" -> "image".
 std::string NameOf(const std::string& field) {
+  // The keys of these maps may have dots.
+  if (field.contains(".nodeSelector.")) return "nodeSelector";
+  for (const std::string_view map : {"metadata.annotations.", "metadata.labels."})
+    if (const auto at = field.find(map); at != field.npos) return field.substr(at + map.size());
   std::string_view name = field;
   if (name.ends_with(']')) name = name.substr(0, name.rfind('['));
   const auto dot = name.rfind('.');

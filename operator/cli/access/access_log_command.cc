@@ -14,7 +14,7 @@
 #include "operator/access/log/access_record.h"
 #include "operator/access/log/audit_reader.h"
 #include "operator/cli/access/record_output.h"
-#include "operator/cli/common/flag_values.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/rules/region_file.h"
 #include "src/base/printable.h"
 
@@ -122,8 +122,7 @@ CLI::App* AddAccessLogCommand(CLI::App& access, AccessLogArguments& arguments) {
   log->add_option("FILE", arguments.files,
                   "Audit logs or exports of a log store, in JSON, plain or gzip; - for standard input")
       ->required();
-  log->add_option("-n,--namespace", arguments.ns, "The tenant's namespace; default: the whole cluster")
-      ->transform(CleanFlagValue);
+  AddNamespaceFlag(*log, arguments.ns, "The tenant's namespace; default: the whole cluster");
   log->add_option("--tenant", arguments.tenant,
                   "One of the tenant's own people, as user:NAME or group:NAME; repeatable")
       ->allow_extra_args(false);
@@ -135,14 +134,11 @@ CLI::App* AddAccessLogCommand(CLI::App& access, AccessLogArguments& arguments) {
       ->allow_extra_args(false);
   log->add_option("--region", arguments.region_file,
                   "A file with the SovereignRegion, to mark logins that its spec.access.identity does not list");
-  log->add_option("--max-gap", arguments.max_gap, "A longer time without events makes the record incomplete")
-      ->capture_default_str();
-  log->add_option("--since", arguments.since, "Start of the period: a time (RFC 3339), or a duration before now");
-  log->add_option("--until", arguments.until, "End of the period, in the same form");
+  AddDurationFlag(*log, "--max-gap", arguments.max_gap, "A longer time without events makes the record incomplete");
+  AddDurationFlag(*log, "--since", arguments.since, "Start of the period: a time (RFC 3339), or a duration before now");
+  AddDurationFlag(*log, "--until", arguments.until, "End of the period, in the same form");
   log->add_flag("--all", arguments.all, "List each request of components and of the namespace's service accounts");
-  log->add_option("-o,--output", arguments.format, "table or json")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"table", "json"}));
+  AddOutputFlag(*log, arguments.format, {"table", "json"});
   return log;
 }
 

@@ -11,6 +11,7 @@
 #include "operator/checks/facts/region_view.h"
 #include "operator/cli/access/review_output.h"
 #include "operator/cli/access/review_subjects.h"
+#include "operator/cli/common/flags.h"
 #include "src/base/printable.h"
 #include "src/kube/list.h"
 
@@ -58,16 +59,14 @@ CLI::App* AddAccessReviewCommand(CLI::App& access, AccessReviewArguments& argume
                  "  kubectl rempart access review -n acme\n"
                  "  kubectl rempart access review -A --subject user:sam --subject group:support\n"
                  "  kubectl rempart access review -A -o json");
-  review->add_option("-n,--namespace", arguments.ns, "The namespace; default: that of the context");
-  review->add_flag("-A,--all-namespaces", arguments.all_namespaces, "Review all namespaces");
+  AddNamespaceFlag(*review, arguments.ns, "The namespace; default: that of the context");
+  AddAllNamespacesFlag(*review, arguments.all_namespaces, "Review all namespaces");
   review
       ->add_option("--subject", arguments.subjects,
                    "Only user:NAME, group:NAME or serviceaccount:NAMESPACE/NAME; can be repeated")
       ->allow_extra_args(false);
   review->add_flag("--all", arguments.all, "Also list Kubernetes' own controllers in the table");
-  review->add_option("-o,--output", arguments.format, "table or json")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"table", "json"}));
+  AddOutputFlag(*review, arguments.format, {"table", "json"});
   return review;
 }
 
@@ -96,6 +95,14 @@ CommandResult RunAccessReview(const AccessReviewArguments& arguments, kube::Api&
     result.exit_code = 1;
   }
   return result;
+}
+
+CommandResult RunAccessReviewCommand(AccessReviewArguments arguments, CommandContext& context) {
+  const auto api = context.Connect();
+  if (!api) return Unusable(api.error());
+  arguments.ns = context.Namespace(arguments.ns);
+  arguments.all_namespaces |= context.flags().all_namespaces;
+  return RunAccessReview(arguments, **api, context.clock().Now());
 }
 
 }  // namespace rempart::cli

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/cli/common/command_context.h"
 #include "operator/cli/common/command_result.h"
 #include "src/base/clock.h"
 #include "src/kube/api.h"
@@ -26,5 +27,6 @@ CLI::App* AddAccessReviewCommand(CLI::App& access, AccessReviewArguments& argume
 
 // Exit code 0: all RBAC objects were read. 1: the review is incomplete. 2: an error.
 CommandResult RunAccessReview(const AccessReviewArguments& arguments, kube::Api& api, WallTime now);
+CommandResult RunAccessReviewCommand(AccessReviewArguments arguments, CommandContext& context);
 
 }  // namespace rempart::cli

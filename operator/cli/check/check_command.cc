@@ -7,6 +7,7 @@
 
 #include "operator/cli/check/jurisdiction.h"
 #include "operator/cli/common/flag_values.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/manifests/check_formats.h"
 #include "operator/rules/pod_security.h"
 #include "src/base/printable.h"
@@ -68,11 +69,12 @@ CLI::App* AddCheckCommand(CLI::App& app, CheckArguments& arguments) {
   check->add_option("-f,--filename", arguments.files, "Same as PATH; can be repeated")
       ->transform(CleanFlagValue)
       ->allow_extra_args(false);
-  one("-o,--output", arguments.format, "table, wide (one line per violation), json, sarif, junit or github")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"table", "wide", "json", "sarif", "junit", "github"}));
+  AddOutputFlag(*check, arguments.format, {"table", "wide", "json", "sarif", "junit", "github"})
+      ->description("Output format; wide has one line per violation")
+      ->take_last();
   one("--region", arguments.region_file,
-      "File with the SovereignRegion and its HostingProfile; needs no cluster. Default: the cluster's regions");
+      "File with the SovereignRegion and its HostingProfile, or the chart's values; needs no cluster. Default: the "
+      "cluster's regions");
   one("-n,--namespace", arguments.ns,
       "Namespace of objects that have none; default: the context's, or `default` with --region");
   one("--kube-version", arguments.kube_version,

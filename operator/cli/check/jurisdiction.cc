@@ -4,18 +4,9 @@
 #include <utility>
 
 #include "operator/cli/rules/region_file.h"
-#include "src/base/read_file.h"
 
 namespace rempart::cli {
 namespace {
-
-constexpr std::size_t kMaxRegionFile = 4 * 1024 * 1024;
-
-Result<RegionFile> ReadRegionFile(const std::string& file) {
-  auto content = ReadFile(file, kMaxRegionFile);
-  if (!content) return Fail(std::move(content.error()));
-  return ReadRegion(std::move(*content), file);
-}
 
 // From this minor version on, Kubernetes serves MutatingAdmissionPolicy in v1, which adds a region's node selector.
 constexpr int kFirstMutatingMinor = 36;
@@ -48,7 +39,7 @@ Result<std::unique_ptr<Jurisdiction>> Jurisdiction::Of(const JurisdictionArgumen
   made->context_ = deps.context;
   if (!arguments.ns.empty()) made->default_namespace_ = arguments.ns;
   if (!arguments.region_file.empty()) {
-    auto read = ReadRegionFile(arguments.region_file);
+    auto read = LoadRegionFile(arguments.region_file);
     if (!read) return Fail(std::move(read.error()));
     made->regions_ = {std::move(read->region)};
     made->places_ = PlacesOfRegions(made->regions_, read->profiles);

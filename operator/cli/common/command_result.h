@@ -15,7 +15,9 @@ struct CommandResult {
 
 // What was given, or what the cluster answers, cannot be used.
 inline CommandResult Unusable(const std::string& why) { return {"", "error: " + why + "\n", 2}; }
+inline CommandResult Unusable(const Error& error) { return Unusable(error.message); }
 
-inline CommandResult Failed(const Error& error) { return {"", "error: " + error.message + "\n", 1}; }
+// A verdict: the command worked, and its answer is no.
+inline CommandResult Refused(const std::string& why) { return {"", "error: " + why + "\n", 1}; }
 
 }  // namespace rempart::cli

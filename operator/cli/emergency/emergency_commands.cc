@@ -9,6 +9,7 @@
 #include "operator/api/tenant_key.h"
 #include "operator/checks/context.h"
 #include "operator/cli/common/field_managers.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/emergency/pause_admission.h"
 #include "operator/perimeter/qualification/lost_since.h"
 #include "src/base/json_members.h"
@@ -160,7 +161,7 @@ void AddEmergencyCommands(CLI::App& app, EmergencyArguments& arguments) {
     auto* command = app.add_subcommand(name, summary);
     command->footer(footer);
     command->add_option("REGION", arguments.region, "The SovereignRegion")->required();
-    command->add_flag("--dry-run", arguments.dry_run, "Check that you may do it, and change nothing");
+    AddDryRunFlag(*command, arguments.dry_run, "Check that you may do it, and change nothing");
     command->callback([&arguments, action] { arguments.action = action; });
     return command;
   };
@@ -169,7 +170,7 @@ void AddEmergencyCommands(CLI::App& app, EmergencyArguments& arguments) {
           "Works while the operator is down. Pods still run only on the region's present and lost nodes.\n"
           "Run it again to extend the pause.\n\n"
           "  kubectl rempart pause france --for 4h --reason 'attestations expired'");
-  pause->add_option("--for", arguments.duration, "How long, at most 7d")->required();
+  AddDurationFlag(*pause, "--for", arguments.duration, "How long, at most 7d")->required();
   pause->add_option("--reason", arguments.reason, "Why, for the status and the report")->required();
   add(Action::kResume, "resume", "End a region's pause", "  kubectl rempart resume france");
   add(Action::kConfirmLoss, "confirm-loss", "Confirm a held mass loss of nodes, so that their pods are evicted",
@@ -183,6 +184,11 @@ CommandResult RunEmergency(const EmergencyArguments& arguments, const EnforceDep
   using Action = EmergencyArguments::Action;
   if (arguments.action == Action::kPause) return PauseRegion(arguments, deps);
   return arguments.action == Action::kResume ? ResumeRegion(arguments, deps) : ConfirmLoss(arguments, deps);
+}
+
+CommandResult RunEmergencyCommand(const EmergencyArguments& arguments, CommandContext& context) {
+  const auto deps = MakeEnforceDeps(context);
+  return deps ? RunEmergency(arguments, *deps) : Unusable(deps.error());
 }
 
 }  // namespace rempart::cli

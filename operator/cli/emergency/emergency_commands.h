@@ -18,5 +18,6 @@ void AddEmergencyCommands(CLI::App& app, EmergencyArguments& arguments);
 
 // Exit code 0: done. 1: not confirmed, or a GitOps tool would undo it. 2: an error.
 CommandResult RunEmergency(const EmergencyArguments& arguments, const EnforceDeps& deps);
+CommandResult RunEmergencyCommand(const EmergencyArguments& arguments, CommandContext& context);
 
 }  // namespace rempart::cli

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/cli/common/field_managers.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/enforce/edit_preview.h"
 #include "operator/cli/enforce/impact.h"
 #include "operator/cli/status/status.h"
@@ -159,7 +160,7 @@ CLI::App* AddEnforceCommand(CLI::App& app, EnforceArguments& arguments) {
       "  kubectl rempart enforce france --dry-run -f rempart-values.yaml\n"
       "  kubectl rempart enforce france");
   enforce->add_option("REGION", arguments.region, "The SovereignRegion")->required();
-  auto* dry_run = enforce->add_flag("--dry-run", arguments.dry_run, "Print the list, and change nothing");
+  auto* dry_run = AddDryRunFlag(*enforce, arguments.dry_run, "Print the list, and change nothing");
   enforce
       ->add_option(
           "-f,--filename", arguments.files,
@@ -168,8 +169,8 @@ CLI::App* AddEnforceCommand(CLI::App& app, EnforceArguments& arguments) {
       ->needs(dry_run);
   enforce->add_flag("-y,--yes", arguments.yes, "Switch even if the list is not empty");
   enforce->add_flag("--all", arguments.all, "Print the whole list, not only its first 50 entries");
-  enforce->add_option("--timeout", arguments.timeout, "How long to wait for the operator, before and after the switch")
-      ->capture_default_str();
+  AddDurationFlag(*enforce, "--timeout", arguments.timeout,
+                  "How long to wait for the operator, before and after the switch");
   return enforce;
 }
 
@@ -206,6 +207,23 @@ CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps
   CommandResult result = AwaitSelfTest(arguments, *timeout, deps);
   ReportGitConflict(conflict, result);
   return result;
+}
+
+Result<EnforceDeps> MakeEnforceDeps(CommandContext& context) {
+  const auto api = context.Connect();
+  if (!api) return Fail(api.error());
+  return EnforceDeps{.api = **api,
+                     .now = [&] { return context.clock().Now(); },
+                     .pause = [&](Duration time) { context.clock().SleepFor(time, {}); },
+                     .show = [&](const std::string& text) { context.Show(text); },
+                     .confirm = [&](const std::string& question) { return context.Confirm(question); },
+                     .page = context.page(),
+                     .read_stdin = [&] { return context.ReadStdin(); }};
+}
+
+CommandResult RunEnforceCommand(const EnforceArguments& arguments, CommandContext& context) {
+  const auto deps = MakeEnforceDeps(context);
+  return deps ? Enforce(arguments, *deps) : Unusable(deps.error());
 }
 
 }  // namespace rempart::cli

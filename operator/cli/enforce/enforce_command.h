@@ -7,6 +7,7 @@
 #include <string>
 
 #include <vector>
+#include "operator/cli/common/command_context.h"
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/common/layout.h"
 #include "src/base/clock.h"
@@ -38,6 +39,10 @@ struct EnforceDeps {
 };
 // Exit code 0: the region enforces; with --dry-run, nothing would be denied or evicted. 1: not so. 2: an error.
 CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps);
+CommandResult RunEnforceCommand(const EnforceArguments& arguments, CommandContext& context);
+
+// Connects to the cluster. `context` outlives the result.
+Result<EnforceDeps> MakeEnforceDeps(CommandContext& context);
 
 // Sets the region's field at this JSON pointer to Enforce. Fails if the spec has changed since `region` was read.
 Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer);

@@ -8,7 +8,6 @@
 #include "operator/api/names.h"
 #include "src/base/json_members.h"
 #include "src/manifest/for_each_object.h"
-#include "src/manifest/yaml.h"
 
 namespace rempart::cli {
 namespace {
@@ -22,17 +21,12 @@ struct EditedObjects {
 };
 
 Status AddEditedFile(std::string content, const std::string& file, const std::string& name, EditedObjects& edited) {
-  manifest::NormalizeText(content);
-  if (const auto values = manifest::ParseYaml(content, manifest::YamlScalars::kKubernetes);
-      values && values->is_object() && !values->contains("kind")) {
-    edited.values.merge_patch(*values);
+  if (const Json values = ParseChartValues(content); values.is_object()) {
+    edited.values.merge_patch(values);
     if (TextView(ValueAt(edited.values, {"region", "name"})) != name) {
       edited.region = nullptr;
-    } else if (values->contains("region")) {
-      edited.region = {{"apiVersion", api::kRegions.ApiVersion()},
-                       {"kind", api::kRegions.kind},
-                       {"metadata", {{"name", name}}},
-                       {"spec", ValueAt(edited.values, {"region", "spec"})}};
+    } else if (values.contains("region")) {
+      edited.region = RegionOfChartValues(edited.values);
       edited.file = file;
     }
     return {};

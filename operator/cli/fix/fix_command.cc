@@ -153,15 +153,15 @@ CLI::App* AddFixCommand(CLI::App& app, FixArguments& arguments) {
   one("-n,--namespace", arguments.ns, "Namespace of objects that have none");
   one("--kube-version", arguments.kube_version, "With --region: the target Kubernetes version, like 1.36");
   many("--lock", arguments.lock_files, "Lock file with image digests, from `images copy` or kbld; can be repeated");
-  one("--write-lock", arguments.new_lock_file, "Adds the resolved digests to this lock file");
+  one("--write-lock", arguments.new_lock_file, "Add the resolved digests to this lock file");
   one("--write-policies", arguments.policies_file,
-      "Writes generated NetworkPolicies to this file instead of the output");
+      "Write generated NetworkPolicies to this file instead of the output");
   many("--mirror", arguments.mirrors,
        "FROM=TO: where another registry's images are mirrored; default: the region's first registry");
-  fix->add_flag("--offline", arguments.offline, "Does not contact any registry");
+  fix->add_flag("--offline", arguments.offline, "Do not contact any registry");
   many("--values", arguments.values_files, "The chart's values, to suggest which one to edit; can be repeated");
-  fix->add_flag("--in-place", arguments.in_place, "Edits the files instead of printing them");
-  fix->add_flag("--strict", arguments.strict, "Fails if a manual change is needed, or if nothing was evaluated");
+  fix->add_flag("--in-place", arguments.in_place, "Edit the files instead of printing them");
+  fix->add_flag("--strict", arguments.strict, "Fail if a manual change is needed, or if nothing was evaluated");
   return fix;
 }
 

@@ -10,6 +10,7 @@
 #include "operator/api/identity.h"
 #include "operator/api/names.h"
 #include "operator/cli/common/field_managers.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/enforce/enforce_command.h"
 #include "operator/cli/identity/server_settings.h"
 #include "operator/cli/rules/policies_command.h"
@@ -129,6 +130,8 @@ CommandResult EnforceIdentity(const IdentityArguments& arguments, const Identity
   const Json patch = {{"spec", {{"access", {{"identity", {{"enforcement", "Enforce"}}}}}}}};
   const auto conflict = FindGitConflict(read.object, patch);
   if (conflict && conflict->syncs) return refuse(conflict->message);
+  if (arguments.dry_run)
+    return {result.output + "Would set spec.access.identity.enforcement to Enforce.\n", result.error};
   if (const Status set = SetEnforce(api, read.region.meta, "/spec/access/identity/enforcement"); !set)
     return Unusable(set.error().message);
   result.exit_code = 0;
@@ -169,8 +172,10 @@ CLI::App* AddIdentityCommand(CLI::App& app, IdentityArguments& arguments) {
   config->add_flag("--mappings-only", arguments.mappings_only,
                    "Pass the claims to admission, but reject no login that lacks MFA");
   add("check", "Say whether the identity rules admit your login", Action::kCheck);
-  add("enforce", "Switch the identity rules to Enforce, unless that would lock you out", Action::kEnforce)
-      ->add_flag("-y,--yes", arguments.yes, "Switch even if your own login would be denied");
+  auto* enforce =
+      add("enforce", "Switch the identity rules to Enforce, unless that would lock you out", Action::kEnforce);
+  AddDryRunFlag(*enforce, arguments.dry_run, "Check your login, and change nothing");
+  enforce->add_flag("-y,--yes", arguments.yes, "Switch even if your own login would be denied");
   return identity;
 }
 
@@ -182,6 +187,10 @@ CommandResult RunIdentity(const IdentityArguments& arguments, const std::functio
   if (!read) return Unusable(read.error().message);
   if (arguments.action == Action::kConfig) return PrintServerSettings(arguments, read->identity.issuers);
   return arguments.action == Action::kCheck ? CheckOwnLogin(*read, **api) : EnforceIdentity(arguments, *read, **api);
+}
+
+CommandResult RunIdentityCommand(const IdentityArguments& arguments, CommandContext& context) {
+  return RunIdentity(arguments, [&] { return context.Connect(); });
 }
 
 }  // namespace rempart::cli

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/cli/common/command_context.h"
 #include "operator/cli/common/command_result.h"
 #include "src/kube/api.h"
 
@@ -21,12 +22,13 @@ struct IdentityArguments {
   std::string region, file;  // one of them
   std::string provider, issuer;
   std::vector<std::string> required_claims;  // CLAIM=VALUE
-  bool mappings_only = false, yes = false;
+  bool mappings_only = false, yes = false, dry_run = false;
 };
 CLI::App* AddIdentityCommand(CLI::App& app, IdentityArguments& arguments);
 
 // Calls `connect` at most once, and not for the settings of a file. Exit code 1: the caller's login would be denied, or
 // a sync would revert the switch. 2: an error.
 CommandResult RunIdentity(const IdentityArguments& arguments, const std::function<Result<kube::Api*>()>& connect);
+CommandResult RunIdentityCommand(const IdentityArguments& arguments, CommandContext& context);
 
 }  // namespace rempart::cli

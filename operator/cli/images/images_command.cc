@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "operator/cli/common/flag_values.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/images/find_images.h"
 #include "operator/cli/rules/region_file.h"
 #include "src/base/hex.h"
@@ -183,7 +184,7 @@ CommandResult CopyManifestImages(const ImageUsers& images, const ImagesArguments
   }
   if (!errors.empty()) return {"", errors + "No lock file was written. Run the command again to continue.\n", 1};
   if (arguments.lock_file.empty()) return {lock.Lock(), "", 0};
-  if (auto written = deps.write(arguments.lock_file, lock.Lock()); !written) return Failed(written.error());
+  if (auto written = deps.write(arguments.lock_file, lock.Lock()); !written) return Unusable(written.error());
   return {"", fmt::format("wrote {0}: give it to `kubectl rempart fix --lock {0}`\n", arguments.lock_file), 0};
 }
 
@@ -201,12 +202,10 @@ CLI::App* AddImagesCommand(CLI::App& app, ImagesArguments& arguments) {
         ->allow_extra_args(false);
     return command;
   };
-  add("list", "Lists the images in the manifests")
-      ->add_option("-o,--output", arguments.format, "text or json")
-      ->transform(CleanFlagValue)
-      ->capture_default_str()
-      ->check(CLI::IsMember({"text", "json"}));
-  auto* copy = add("copy", "Copies the images with all platforms and signatures, and prints the lock file for fix");
+  auto* list = add("list", "List the images in the manifests");
+  AddExample(*list, "images list manifests/");
+  AddOutputFlag(*list, arguments.format, {"text", "json"});
+  auto* copy = add("copy", "Copy the images with all platforms and signatures, and print the lock file for fix");
   copy->footer(
       "  helm template shop ./chart | kubectl rempart images copy --write-lock images.lock.yaml\n\n"
       "Uses the credentials of `docker login`, also from credential helpers.\n"
@@ -218,7 +217,7 @@ CLI::App* AddImagesCommand(CLI::App& app, ImagesArguments& arguments) {
   copy->add_option("--mirror", arguments.mirrors, "FROM=TO, as for fix; can be repeated")->allow_extra_args(false);
   copy->add_option("--ca-file", arguments.ca_file,
                    "CA certificates of the region's registry, in PEM; default the system's");
-  copy->add_option("--write-lock", arguments.lock_file, "Adds the images to this lock file; default: standard output")
+  copy->add_option("--write-lock", arguments.lock_file, "Add the images to this lock file; default: standard output")
       ->transform(CleanFlagValue);
   copy->add_option("--parallel", arguments.parallel, "Number of images to copy concurrently")
       ->capture_default_str()

@@ -10,6 +10,7 @@
 
 #include "operator/api/airlock.h"
 #include "operator/api/reception.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/init/setup_text.h"
 #include "operator/cli/rules/region_file.h"
 #include "src/base/clock.h"
@@ -216,7 +217,7 @@ CLI::App* AddInitCommand(CLI::App& app, InitArguments& arguments) {
       ->check(CLI::Range(1, 16));
   init->add_option("--canary-namespace", arguments.canary_namespaces, "A namespace that gets releases first")
       ->delimiter(',');
-  init->add_option("--soak", arguments.soak, "How long a release runs in each wave before the next; default: 1h");
+  AddDurationFlag(*init, "--soak", arguments.soak, "How long a release runs in each wave before the next; default: 1h");
   init->add_option("-o,--output", arguments.format, "values for Helm, or plain manifests")
       ->capture_default_str()
       ->check(CLI::IsMember({"values", "manifests"}));

@@ -96,6 +96,7 @@ class KeyDestroyer {
     if (IsGone() || IsRequestSpent()) return TooLate();
     if (!HasRequest() && key_.progress.phase.empty() && key_.observed)
       return {fmt::format("There is no request to destroy the key {}.\n", Name())};
+    if (arguments_.dry_run) return {fmt::format("Would cancel the destruction of the key {}.\n", Name())};
     const std::optional<GitConflict> conflict = key_.request_in_git;
     if (HasRequest()) {
       auto stored = WriteDestroyRequest(deps_.api, key_, nullptr);
@@ -119,7 +120,6 @@ class KeyDestroyer {
   using Outcome = std::optional<CommandResult>;  // nothing: not decided yet
 
   static std::string Shown(std::string_view text) { return Printable(text, 512); }
-  static CommandResult Refused(const std::string& why) { return Failed(Error::Invalid(why)); }
   static CommandResult WriteFailed(const Error& error) {
     if (error.kind != ErrorKind::kTransient) return Unusable(error.message);
     return Unusable(error.message + ". The change may or may not have been stored: run the command again");
@@ -189,6 +189,7 @@ class KeyDestroyer {
   }
 
   Outcome Confirm() const {
+    if (arguments_.dry_run) return CommandResult{"Dry run: nothing was changed.\n"};
     if (arguments_.yes) return std::nullopt;
     const auto typed = deps_.ask("Type the key's name to continue: ");
     if (!typed) return Unusable("there is no terminal to confirm on, so nothing was changed: add --yes");

@@ -2,7 +2,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "operator/cli/common/flag_values.h"
+#include "operator/cli/common/flags.h"
 
 namespace rempart::cli {
 namespace {
@@ -14,7 +14,7 @@ CLI::App* AddDestructionAction(CLI::App& key, DestructionArguments& arguments, D
 
 void AddDestroyedKeyName(CLI::App& command, DestructionArguments& arguments) {
   command.add_option("NAME", arguments.name, "Name of the TenantKey")->required();
-  command.add_option("-n,--namespace", arguments.ns, "Its namespace; default the context's")->transform(CleanFlagValue);
+  AddNamespaceFlag(command, arguments.ns, "Its namespace; default the context's");
 }
 
 void AddDestroy(CLI::App& key, DestructionArguments& arguments) {
@@ -33,6 +33,7 @@ void AddDestroy(CLI::App& key, DestructionArguments& arguments) {
   destroy->add_option("--request", arguments.request, "With --approve: approve only the request with this ID")
       ->needs(approve);
   destroy->add_flag("-y,--yes", arguments.yes, "Do not ask for the key's name");
+  AddDryRunFlag(*destroy, arguments.dry_run, "Print what would happen, and change nothing");
   destroy
       ->add_option_function<std::string>(
           "--timeout",
@@ -42,6 +43,7 @@ void AddDestroy(CLI::App& key, DestructionArguments& arguments) {
             arguments.timeout = *timeout;
           },
           "How long to wait for the key service to confirm; default 1m")
+      ->transform(DaysAsHours)
       ->type_name("DURATION");
 }
 
@@ -51,6 +53,7 @@ void AddCertificate(CLI::App& key, DestructionArguments& arguments) {
   certificate->footer(
       "Reads the TenantKey. An admin also gets the certificate after the TenantKey or its namespace was deleted.\n"
       "Exit status: 0 written, 1 there is no certificate, 2 an error.");
+  AddExample(*certificate, "key certificate payments -n acme --out payments.json");
   AddDestroyedKeyName(*certificate, arguments);
   certificate->add_option("--out", arguments.file, "File to write; default standard output");
   certificate->add_option("--request", arguments.request, "The request's ID, if several keys had this name");
@@ -74,9 +77,7 @@ void AddVerifyCertificate(CLI::App& key, DestructionArguments& arguments) {
                    "Also verify this ledger (an export, a folder or a segment), and that it has the certificate's "
                    "record; can be repeated")
       ->allow_extra_args(false);
-  verify->add_option("-o,--output", arguments.format, "text or json")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"text", "json"}));
+  AddOutputFlag(*verify, arguments.format, {"text", "json"});
 }
 
 }  // namespace

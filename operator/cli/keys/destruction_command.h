@@ -24,7 +24,7 @@ struct DestructionArguments {
   Action action = Action::kNone;
   std::string ns, name;
   std::string request;  // "" for any
-  bool approve = false, cancel = false, yes = false;
+  bool approve = false, cancel = false, yes = false, dry_run = false;
   Duration timeout = std::chrono::minutes(1);
   std::string file;  // --out, or the certificate to verify
   std::vector<std::string> keys, ledger;

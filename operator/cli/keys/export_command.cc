@@ -96,4 +96,10 @@ CommandResult ExportLedger(const ExportArguments& arguments, const KeyCommandDep
   return result;
 }
 
+CommandResult RunExportCommand(const ExportArguments& arguments, CommandContext& context) {
+  const auto api = context.Connect();
+  if (!api) return Unusable(api.error());
+  return ExportLedger(arguments, {**api, context.clock()});
+}
+
 }  // namespace rempart::cli

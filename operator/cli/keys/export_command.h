@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/cli/common/command_context.h"
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/keys/key_service_client.h"
 #include "operator/cli/keys/replica_copy.h"
@@ -26,5 +27,6 @@ Result<std::vector<RemoteFile>> ListLedgerFiles(KeyServiceClient& client, Replic
 
 // Exit code 0: complete. 1: a replica is missing, or differs from the earlier export. 2: no replica was exported.
 CommandResult ExportLedger(const ExportArguments& arguments, const KeyCommandDeps& deps);
+CommandResult RunExportCommand(const ExportArguments& arguments, CommandContext& context);
 
 }  // namespace rempart::cli

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstddef>
 #include <filesystem>
 #include <map>
@@ -11,12 +12,14 @@
 #include <system_error>
 #include <utility>
 
+#include "operator/cli/common/flags.h"
 #include "operator/keys/admin/admin_protocol.h"
 #include "operator/keys/admin/backup_loss.h"
 #include "operator/keys/admin/folder_entries.h"
 #include "operator/keys/admin/token_backup.h"
 #include "operator/keys/certificate/destruction_certificate.h"
 #include "operator/keys/model/key_label.h"
+#include "src/base/encoding.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/base/read_file.h"
@@ -155,13 +158,14 @@ Status MoveReplacedToken(KeyServiceClient& client, const std::string& name, cons
   return removed ? Status() : Fail(removed.error());
 }
 
-CommandResult MoveReplacedTokens(const std::string& folder, KeyServiceClient& client) {
+CommandResult MoveReplacedTokens(const std::string& folder, bool dry_run, KeyServiceClient& client) {
   std::error_code ignored;
   if (!std::filesystem::is_directory(folder, ignored))
     return Unusable("--out: with --replaced, give an existing folder");
   ReplicaEndpoint endpoint = client.First();
   const auto listing = client.CallJson(endpoint, "replaced", Json::object());
   if (!listing) return Unusable(listing.error().message);
+  if (dry_run) return {ListKeysUnder("Would move", ValueAt(*listing, {"files"})) + "Dry run: nothing was changed.\n"};
   std::string output;
   for (const Json& name : ValueAt(*listing, {"files"})) {
     if (const Status moved = MoveReplacedToken(client, TextOrEmpty(name), folder); !moved)
@@ -176,7 +180,7 @@ Result<std::string> ReadDestroyedLabels(const std::vector<std::string>& files) {
   std::map<std::string, std::string> labels;
   for (const std::string& file : files) {
     const auto text = ReadFile(file, keys::kMaxCertificateBytes);
-    auto certificate = text ? keys::ReadCertificate(*text) : Fail(text.error());
+    auto certificate = text ? keys::ReadCertificate(ToUtf8(*text)) : Fail(text.error());
     if (!certificate) return Fail(std::move(certificate).error().While("--destroyed " + file));
     for (const keys::CertifiedVersion& version : certificate->key.versions)
       labels.emplace(keys::KeyIdOf(version.label), version.label);
@@ -197,6 +201,15 @@ CommandResult ImportDestructions(const std::string& labels, KeyServiceClient& cl
   });
   result.output = std::move(output);
   return result;
+}
+
+CommandResult PreviewRestore(const KeyArguments& arguments, const BackupFile& backup, const std::string& destroyed) {
+  std::string text = arguments.undo ? "Would roll back the last restore.\n" : "";
+  if (!arguments.file.empty()) text = fmt::format("Would restore {}: {}\n", arguments.file, backup.description);
+  if (!destroyed.empty())
+    text += fmt::format("Keys to record as destroyed: {}.\n", std::ranges::count(destroyed, '\n'));
+  return {text +
+          "Dry run: the key service was not called. To try a backup, run: kubectl rempart key backup --verify FILE\n"};
 }
 
 CommandResult DescribeRestore(const std::string& what, const Json& answer) {
@@ -235,6 +248,7 @@ void AddBackupOptions(CLI::App& command, KeyArguments& arguments) {
                 "Instead, move the tokens that restores replaced from the service's volume to the folder --out")
       ->needs(out)
       ->excludes(force);
+  AddDryRunFlag(command, arguments.dry_run, "With --replaced: list the tokens, and move none")->needs("--replaced");
   command.footer(
       "Exit status: 0 the backup has every key, 1 it lacks keys (a new one is then written under another name),\n"
       "2 it was not written, or does not open.");
@@ -259,17 +273,20 @@ CommandResult BackUpKeys(const KeyArguments& arguments, const KeyCommandDeps& de
   KeyServiceClient client(arguments.service, deps);
   if (!arguments.verify.empty()) return VerifyBackup(arguments.verify, client);
   if (arguments.file.empty()) return Unusable("--out is required, or --verify FILE");
-  return arguments.replaced ? MoveReplacedTokens(arguments.file, client) : TakeBackup(arguments, client);
+  return arguments.replaced ? MoveReplacedTokens(arguments.file, arguments.dry_run, client)
+                            : TakeBackup(arguments, client);
 }
 
 CommandResult RestoreKeys(const KeyArguments& arguments, const KeyCommandDeps& deps) {
   const auto destroyed = ReadDestroyedLabels(arguments.certificates);
   if (!destroyed) return Unusable(destroyed.error().message);
   KeyServiceClient client(arguments.service, deps);
-  if (arguments.file.empty() && !arguments.undo)
-    return destroyed->empty() ? Unusable("FILE is required, or --undo") : ImportDestructions(*destroyed, client);
-  const auto backup = arguments.undo ? BackupFile() : ReadBackupFile(arguments.file);
+  const bool only_imports = arguments.file.empty() && !arguments.undo;
+  if (only_imports && destroyed->empty()) return Unusable("FILE is required, or --undo");
+  const auto backup = arguments.file.empty() ? BackupFile() : ReadBackupFile(arguments.file);
   if (!backup) return Unusable(backup.error().message);
+  if (arguments.dry_run) return PreviewRestore(arguments, *backup, *destroyed);
+  if (only_imports) return ImportDestructions(*destroyed, client);
   ReplicaEndpoint endpoint = client.First();
   if (!destroyed->empty()) {
     if (const auto sent = client.Call(endpoint, "destroyed", Json::object(), *destroyed); !sent)

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "operator/cli/common/flags.h"
 #include "operator/cli/keys/key_backup_commands.h"
 #include "operator/cli/keys/key_store_commands.h"
 #include "operator/cli/keys/key_uses_command.h"
@@ -20,12 +21,12 @@ CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments) {
   const auto add_for_key = [&](const char* name, const char* about) {
     auto* command = add(name, about);
     command->add_option("NAME", arguments.key, "Name of the TenantKey")->required();
-    command->add_option("-n,--namespace", arguments.ns, "Its namespace; default the context's");
+    AddNamespaceFlag(*command, arguments.ns, "Its namespace; default the context's");
     return command;
   };
   auto* list = add("list", "List TenantKeys, with their last use and next rotation");
-  list->add_option("-n,--namespace", arguments.ns, "Their namespace; default the context's");
-  list->add_flag("-A,--all-namespaces", arguments.all_namespaces, "List those of all namespaces");
+  AddNamespaceFlag(*list, arguments.ns, "Their namespace; default the context's");
+  AddAllNamespacesFlag(*list, arguments.all_namespaces, "List those of all namespaces");
   list->add_flag("--deleted", arguments.deleted,
                  "Instead, list the keys that no TenantKey uses, also of deleted namespaces; for admins");
   auto* describe = add_for_key("describe", "Show a TenantKey's versions, and when each was last used");
@@ -40,7 +41,7 @@ CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments) {
   for (auto* command : {disable, enable})
     command->add_option("VERSION", arguments.version, "Number of the version")->required()->check(versions);
   for (auto* command : {rotate, retire, disable, enable}) {
-    command->add_option("--timeout", arguments.timeout, "How long to wait for the key service")->capture_default_str();
+    AddDurationFlag(*command, "--timeout", arguments.timeout, "How long to wait for the key service");
     command->footer("Exit status: 0 confirmed by the key service, 1 stored but not confirmed, 2 nothing changed.");
   }
 
@@ -55,15 +56,24 @@ CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments) {
   remove->add_flag("--force", arguments.force, "Remove it even if keys stop working");
   auto* uses = add_for_key("uses", "Show a TenantKey's records in the ledger (the audit log)");
   uses->footer("Exit status: 0 complete, 1 a replica's records are missing, 2 no answer.");
-  uses->add_option("--since", arguments.since, "A duration like 30m or 48h, or a time like 2026-11-22T10:23:00Z")
-      ->capture_default_str();
-  for (auto* command : {list, describe, uses, stores})
-    command->add_option("-o,--output", arguments.format, "table or json")
-        ->capture_default_str()
-        ->check(CLI::IsMember({"table", "json"}));
+  AddDurationFlag(*uses, "--since", arguments.since, "A duration like 30m or 48h, or a time like 2026-11-22T10:23:00Z");
+  for (auto* command : {list, describe, uses, stores}) AddOutputFlag(*command, arguments.format, {"table", "json"});
 
   for (auto* command : {backup, restore, uses, list, stores, remove}) AddServiceOptions(*command, arguments.service);
   AddReplicaOption(*uses, arguments.service);
+  for (auto* command : {rotate, retire, disable, enable, restore, remove})
+    AddDryRunFlag(*command, arguments.dry_run, "Print what would change, and change nothing");
+  AddExample(*list, "key list -n acme");
+  AddExample(*describe, "key describe payments -n acme");
+  AddExample(*rotate, "key rotate payments -n acme");
+  AddExample(*retire, "key retire payments -n acme --below 3");
+  AddExample(*disable, "key disable payments 2 -n acme");
+  AddExample(*enable, "key enable payments 2 -n acme");
+  AddExample(*backup, "key backup --out keys.backup");
+  AddExample(*restore, "key restore keys.backup");
+  AddExample(*stores, "key stores");
+  AddExample(*remove, "key remove-store softhsm --dry-run");
+  AddExample(*uses, "key uses payments -n acme --since 7d");
   return key;
 }
 
@@ -77,6 +87,14 @@ CommandResult RunKeyCommand(const KeyArguments& arguments, const KeyCommandDeps&
   if (arguments.service.addresses.size() > 1 && (!arguments.file.empty() || arguments.certificates.empty()))
     return Unusable("--address: give one; the embedded SoftHSM has one replica");
   return arguments.action == "restore" ? RestoreKeys(arguments, deps) : BackUpKeys(arguments, deps);
+}
+
+CommandResult RunTenantKeyCommand(KeyArguments arguments, CommandContext& context) {
+  const auto api = context.Connect();
+  if (!api) return Unusable(api.error());
+  arguments.ns = context.Namespace(arguments.ns);
+  arguments.all_namespaces |= context.flags().all_namespaces;
+  return RunKeyCommand(arguments, {**api, context.clock()});
 }
 
 }  // namespace rempart::cli

@@ -57,6 +57,18 @@ CommandResult ShowDeletedKeys(const KeyArguments& arguments, const Json& answer)
           "To use or destroy one, see \"Keys of a deleted namespace\" in docs/key-destruction.md.\n"};
 }
 
+CommandResult PreviewRemoval(const KeyArguments& arguments, KeyServiceClient& client) {
+  ReplicaEndpoint endpoint = client.First();
+  const auto answer = client.CallJson(endpoint, "stores", Json::object());
+  if (!answer) return Unusable(answer.error());
+  for (const Json& store : ValueAt(*answer, {"stores"})) {
+    if (MemberText(store, "name") != arguments.store || arguments.store == "current") continue;
+    const bool unused = ValueAt(store, {"neededFor"}).empty() && MemberText(store, "problem").empty();
+    return {StoresTable(Json::array({store})) + "Dry run: nothing was changed.\n", "", unused ? 0 : 1};
+  }
+  return Unusable("there is no former key store " + arguments.store + ": see `kubectl rempart key stores`");
+}
+
 }  // namespace
 
 CommandResult ShowKeyStores(const KeyArguments& arguments, const KeyCommandDeps& deps) {
@@ -71,6 +83,7 @@ CommandResult ShowKeyStores(const KeyArguments& arguments, const KeyCommandDeps&
 
 CommandResult RemoveKeyStore(const KeyArguments& arguments, const KeyCommandDeps& deps) {
   KeyServiceClient client(arguments.service, deps);
+  if (arguments.dry_run) return PreviewRemoval(arguments, client);
   const auto answer =
       client.Call(client.First(), "remove-store", {{"name", arguments.store}, {"force", arguments.force}});
   if (!answer) return Unusable(answer.error().message);

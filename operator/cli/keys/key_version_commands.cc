@@ -127,9 +127,9 @@ Result<VersionChange> StoreVersionChange(const KeyArguments& arguments, const Ke
       change->patch["metadata"]["managedFields"] = std::move(renamed);
     change->patch["metadata"]["resourceVersion"] = ValueAt(*key, {"metadata", "resourceVersion"});
     // Strict: an outdated CRD would drop the field, and the version would stay usable.
-    const auto reply =
-        deps.api.Patch(api::kTenantKeys, {arguments.ns, arguments.key}, kube::PatchType::kMerge, change->patch.dump(),
-                       false, {}, {}, std::string(kPluginManagerQuery) + "&fieldValidation=Strict");
+    const auto reply = deps.api.Patch(
+        api::kTenantKeys, {arguments.ns, arguments.key}, kube::PatchType::kMerge, change->patch.dump(), false, {}, {},
+        fmt::format("{}&fieldValidation=Strict{}", kPluginManagerQuery, arguments.dry_run ? "&dryRun=All" : ""));
     if (reply) return change;
     Error error = reply.error();
     if (error.message.contains("unknown field")) error.message += ": upgrade Rempart's CRDs";
@@ -159,7 +159,8 @@ CommandResult ChangeKeyVersions(const KeyArguments& arguments, const KeyCommandD
   if (!timeout) return Unusable("--timeout: " + timeout.error().message);
   const auto change = StoreVersionChange(arguments, deps);
   if (!change) return Unusable(change.error().message);
-  CommandResult result = AwaitVersionChange(*change, *timeout, arguments, deps);
+  CommandResult result = arguments.dry_run ? CommandResult{"(dry run) " + change->done, change->warning}
+                                           : AwaitVersionChange(*change, *timeout, arguments, deps);
   ReportGitConflict(change->conflict, result);
   return result;
 }

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "operator/cli/common/flags.h"
 #include "operator/cli/keys/ledger_audit.h"
 #include "operator/cli/keys/ledger_inputs.h"
 #include "src/base/printable.h"
@@ -204,9 +205,7 @@ CLI::App* AddLedgerCommand(CLI::App& app, LedgerArguments& arguments) {
           "--replica", [&arguments](int replica) { arguments.replica = replica; },
           "Verify only this replica's ledger; by default every replica's is required")
       ->check(CLI::NonNegativeNumber);
-  verify->add_option("-o,--output", arguments.format, "text or json")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"text", "json"}));
+  AddOutputFlag(*verify, arguments.format, {"text", "json"});
   return ledger;
 }
 

@@ -8,6 +8,7 @@
 
 #include "operator/api/names.h"
 #include "operator/cli/common/command_result.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/common/signing_key.h"
 #include "operator/cli/nodes/attest.h"
 #include "src/base/read_file.h"
@@ -105,16 +106,16 @@ CommandResult Keygen(const KeygenArguments& arguments, const KeygenDeps& deps) {
   const auto kind = ParseKeyKind(arguments.kind);
   if (!kind) return Unusable("--kind: expected ed25519, ecdsa-p256, ecdsa-p384 or rsa-pss");
   const auto key = crypto::PrivateKey::Generate(*kind);
-  if (!key) return Failed(key.error());
+  if (!key) return Unusable(key.error());
   const auto yaml = AuthorityYaml(arguments.name, key->public_key());
   if (!yaml) return Unusable(yaml.error().message);  // before anything is written
   const auto pem = PemOf(*key, arguments, deps);
-  if (!pem) return Failed(pem.error());
+  if (!pem) return Unusable(pem.error());
   if (arguments.out == "-") {
-    if (auto written = deps.write_to_stdout(*pem); !written) return Failed(written.error());
+    if (auto written = deps.write_to_stdout(*pem); !written) return Unusable(written.error());
     return {"", *yaml, 0};
   }
-  if (auto written = crypto::WriteKeyFile(arguments.out, *pem); !written) return Failed(written.error());
+  if (auto written = crypto::WriteKeyFile(arguments.out, *pem); !written) return Unusable(written.error());
   return {*yaml, fmt::format("the private key is in {}\n", arguments.out), 0};
 }
 
@@ -137,7 +138,7 @@ CLI::App* AddAttestCommand(CLI::App& app, AttestArguments& arguments) {
   node->add_option("--country", arguments.country, "Country of the node: ISO 3166-1 alpha-2, like FR");
   node->add_option("--site", arguments.site, "Site in that country, like 'Paris, DC3'");
   node->add_option("--host", arguments.host, "Legal name of the hosting provider");
-  node->add_option("--valid", arguments.valid, "Validity period from now, like 720h");
+  AddDurationFlag(*node, "--valid", arguments.valid, "Validity period from now, like 720h");
   node->add_option("--pue", arguments.pue, "The site's power usage effectiveness, like 1.25");
   node->add_option("--renewable-percent", arguments.renewable_percent,
                    "The site's share of renewable energy, from 0 to 100");
@@ -147,9 +148,8 @@ CLI::App* AddAttestCommand(CLI::App& app, AttestArguments& arguments) {
                  "Add a signature to the existing statement, for a region that requires several authorities");
   node->add_option("--name", arguments.name, "Name of the NodeAttestation; default the node's name");
   node->add_option("--from", arguments.from, "Read the objects from this file instead of the cluster");
-  node->add_flag("--dry-run", arguments.dry_run, "Write nothing to the cluster; print what would be applied");
-  node->add_option("-o,--output", arguments.format, "Print the NodeAttestation: yaml or json")
-      ->check(CLI::IsMember({"yaml", "json"}));
+  AddDryRunFlag(*node, arguments.dry_run, "Write nothing to the cluster; print what would be applied");
+  AddOutputFlag(*node, arguments.format, {"yaml", "json"})->description("Print the NodeAttestation");
   return node;
 }
 
@@ -192,26 +192,25 @@ Result<AttestSubject> ReadSubject(std::string content, const std::string& file, 
 CommandResult Attest(const AttestArguments& arguments, const AttestDeps& deps) {
   if (const std::string why = Misuse(arguments); !why.empty()) return Unusable(why);
   const auto key = SigningKey(arguments.key, arguments.passphrase_file, deps.passphrase);
-  if (!key) return Failed(key.error());
+  if (!key) return Unusable(key.error());
   const auto subject = SubjectOf(arguments, deps);
-  if (!subject) return Failed(subject.error());
+  if (!subject) return Unusable(subject.error());
   if (!arguments.authority.empty()) {
     if (auto known = CheckAuthority(arguments.authority, key->public_key(), subject->regions); !known)
-      return Failed(known.error());
+      return Unusable(known.error());
   }
   const std::string name = NameOf(arguments);
   if (subject->existing && subject->existing->node != arguments.node) {
-    return Failed(Error::Invalid(
-        fmt::format("NodeAttestation {} is for node {}, and that field is immutable: choose another --name", name,
-                    subject->existing->node)));
+    return Unusable(fmt::format("NodeAttestation {} is for node {}, and that field is immutable: choose another --name",
+                                name, subject->existing->node));
   }
   const auto envelope = Sign(arguments, *subject, *key, deps.now);
-  if (!envelope) return Failed(envelope.error());
+  if (!envelope) return Unusable(envelope.error());
 
   const Json manifest = AttestationManifest(name, arguments.node, *envelope);
   std::string said = DescribeAttestation(*envelope, name, subject->node, subject->regions, deps.now);
   if (!arguments.dry_run) {
-    if (auto applied = deps.apply(manifest, subject->existing); !applied) return Failed(applied.error());
+    if (auto applied = deps.apply(manifest, subject->existing); !applied) return Unusable(applied.error());
     said += fmt::format("nodeattestation.rempart.dev/{} {}\n", name, subject->existing ? "configured" : "created");
   }
   std::string output;

@@ -9,6 +9,7 @@
 
 #include "operator/airlock/rollout/version.h"
 #include "operator/cli/common/field_managers.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/release/release_actions.h"
 #include "src/base/json_members.h"
 
@@ -27,7 +28,7 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
     spec = {{"aborted", true}};
     said += " is aborted: workloads roll back to the previous release, if there is one\n";
   } else {
-    if (!release) return Failed(release.error());
+    if (!release) return Unusable(release.error());
     const std::string state = TextAtPointer(*release, "/status/state");
     spec = {{"paused", nullptr}, {"aborted", nullptr}};
     const bool retry = state == "WentBack" || state == "Aborted" || state == "Stopped" || state == "GoingBack" ||
@@ -43,8 +44,12 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
     }
   }
   const auto conflict = FindGitConflict(release.value_or(Json()), {{"spec", spec}});
-  if (auto patched = deps.patch(arguments.name, RememberGitConflict(conflict, {{"spec", spec}})); !patched)
-    return Failed(patched.error());
+  if (arguments.dry_run) {
+    if (!release) return Unusable(release.error());
+    said.insert(0, "(dry run) ");
+  } else if (auto patched = deps.patch(arguments.name, RememberGitConflict(conflict, {{"spec", spec}})); !patched) {
+    return Unusable(patched.error());
+  }
   CommandResult result{said, "", 0};
   ReportGitConflict(conflict, result);
   return result;
@@ -76,15 +81,14 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
       targets.push_back(version(one));
   }
   if (airlocks.size() > 1)
-    return Failed(Error::Invalid(fmt::format("several airlocks have a channel {}: add --airlock with one of: {}",
-                                             arguments.channel, fmt::join(airlocks, ", "))));
+    return Unusable(fmt::format("several airlocks have a channel {}: add --airlock with one of: {}", arguments.channel,
+                                fmt::join(airlocks, ", ")));
   if (targets.empty())
-    return Failed(
-        Error::NotFound(fmt::format("no release of channel {} has rolled out: see `release list`", arguments.channel)));
+    return Unusable(fmt::format("no release of channel {} has rolled out: see `release list`", arguments.channel));
   if (std::ranges::none_of(targets,
                            [&](const std::string& one) { return airlock::CompareVersions(one, arguments.to) == 0; }))
-    return Failed(Error::Invalid(
-        fmt::format("--to {}: give a version that has rolled out: {}", arguments.to, fmt::join(targets, ", "))));
+    return Unusable(
+        fmt::format("--to {}: give a version that has rolled out: {}", arguments.to, fmt::join(targets, ", ")));
   CommandResult result;
   std::string& said = result.output;
   const Json abort = {{"spec", {{"aborted", true}}}};
@@ -96,7 +100,7 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
     const auto conflict = FindGitConflict(one, abort);
     if (!arguments.dry_run)
       if (auto patched = deps.patch(name, RememberGitConflict(conflict, abort)); !patched)
-        return {said, result.error + Failed(patched.error()).error, 1};
+        return {said, result.error + Unusable(patched.error()).error, 2};
     said += name + (arguments.dry_run ? " would be aborted\n" : " is aborted\n");
     ReportGitConflict(conflict, result);
   }
@@ -128,22 +132,18 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
       ->required();
   create->add_option("--chart", arguments.chart, "The Helm chart that installs them, written like an image");
   create->add_option("--airlock", arguments.airlock, "The Airlock, if several accept these images");
-  create->add_flag("--dry-run", arguments.dry_run, "Write nothing to the cluster; print the Release");
+  AddDryRunFlag(*create, arguments.dry_run, "Write nothing to the cluster; print the Release");
   create->add_flag("--offline", arguments.offline,
                    "Print the Release without reading the cluster; needs --airlock, and each image's registry");
   auto* list = add("list", "List releases by channel, newest first");
   auto* history = add("history", "Show how releases ended and who approved them, including deleted releases");
   history->add_option("CHANNEL", arguments.channel, "Only this channel");
-  for (auto* command : {list, history})
-    command->add_option("-o,--output", arguments.format, "table or json")
-        ->capture_default_str()
-        ->check(CLI::IsMember({"table", "json"}));
+  for (auto* command : {list, history}) AddOutputFlag(*command, arguments.format, {"table", "json"});
   auto* approve = add("approve", "Approve a release for this cluster, by signing it with an approver's key");
   approve->footer(
       "  kubectl rempart release approve web-2.4.1 --key security-office.pem\n"
       "\n"
-      "Where the key is on a machine that reaches no cluster, bring the objects there in a file, and what is printed "
-      "back:\n"
+      "To sign offline, export the objects, sign, and apply the output:\n"
       "  kubectl get releases.rempart.dev/web-2.4.1 airlock/vendor namespace/kube-system -o yaml > release.yaml\n"
       "  kubectl rempart release approve web-2.4.1 --key security-office.pem --from release.yaml --dry-run > "
       "approval.json");
@@ -156,7 +156,8 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
       ->allow_extra_args(false)
       ->delimiter(',');
   approve->add_option("--reason", arguments.reason, "Why the findings are accepted");
-  approve->add_option("--accept-for", arguments.accept_for, "How long the findings are accepted; defaults to --valid");
+  AddDurationFlag(*approve, "--accept-for", arguments.accept_for,
+                  "How long the findings are accepted; defaults to --valid");
   auto* restore =
       add("restore", "Restore releases in a new cluster, by signing which had rolled out and which had failed");
   restore->footer(
@@ -174,14 +175,14 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
     command->add_option("--key", arguments.key, "File with the approver's private key")->required();
     command->add_option("--passphrase-file", arguments.passphrase_file,
                         "File whose first line is the key's passphrase; without it, an encrypted key prompts for one");
-    command->add_option("--valid", arguments.valid, "How long the approval is valid")->capture_default_str();
+    AddDurationFlag(*command, "--valid", arguments.valid, "How long the approval is valid");
     command->add_option("--from", arguments.from, "Read the objects from this file instead of the cluster");
-    command->add_flag("--dry-run", arguments.dry_run, "Write nothing to the cluster; print what would be applied");
+    AddDryRunFlag(*command, arguments.dry_run, "Write nothing to the cluster; print what would be applied");
   }
   auto* rollback = add("rollback", "Roll a channel back to an earlier version: abort all newer releases");
   rollback->add_option("CHANNEL", arguments.channel, "The channel")->required();
   rollback->add_option("--to", arguments.to, "A version that has rolled out")->required();
-  rollback->add_flag("--dry-run", arguments.dry_run, "Only print which releases would be aborted");
+  AddDryRunFlag(*rollback, arguments.dry_run, "Only print which releases would be aborted");
   for (auto* command : {history, rollback})
     command->add_option("--airlock", arguments.airlock, "Only releases of this Airlock");
   auto* describe = add("describe", "Show a release's conditions, evidence and progress in each wave");
@@ -198,10 +199,18 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
     command->add_option("--charts", arguments.charts,
                         "Folder to save the new and the running chart in; with --from, to read them from");
   }
-  for (auto* command : {describe, approve, add("pause", "Pause a rollout: no more workloads are updated"),
-                        add("resume", "Resume a paused rollout, or retry a release that was rolled back or aborted"),
-                        add("abort", "Abort a release: workloads roll back to the previous release, if there is one")})
+  auto* pause = add("pause", "Pause a rollout: no more workloads are updated");
+  auto* resume = add("resume", "Resume a paused rollout, or retry a release that was rolled back or aborted");
+  auto* abort = add("abort", "Abort a release: workloads roll back to the previous release, if there is one");
+  for (auto* command : {pause, resume, abort})
+    AddDryRunFlag(*command, arguments.dry_run, "Print what would change, and change nothing");
+  for (auto* command : {describe, approve, pause, resume, abort})
     command->add_option("NAME", arguments.name, "The Release")->required();
+  for (auto* command : {describe, pause, resume, abort})
+    AddExample(*command, "release " + command->get_name() + " web-2.4.1");
+  AddExample(*list, "release list");
+  AddExample(*history, "release history -o json > history.json");
+  AddExample(*rollback, "release rollback web --to 2.4.0");
   return release;
 }
 

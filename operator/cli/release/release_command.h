@@ -91,7 +91,8 @@ struct ReleaseDeps {
   std::function<WallTime()> wait;                     // waits briefly, and returns the new time
   Page page;
 };
-// Exit code 1: the action failed. 2: the arguments are unusable, or the objects cannot be read.
+// Exit code 1: the approval is refused, the watched rollout failed, or a GitOps tool would undo the change. 2: an
+// error.
 CommandResult RunRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps);
 
 }  // namespace rempart::cli

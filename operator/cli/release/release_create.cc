@@ -208,12 +208,12 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   const auto objects = arguments.offline ? ReleaseObjects() : deps.objects();
   if (!objects) return Unusable(objects.error().message);
   const auto airlock = arguments.offline ? nullptr : ChooseAirlock(arguments, *objects, given);
-  if (!airlock) return Failed(airlock.error());
+  if (!airlock) return Unusable(airlock.error());
   const std::string& airlock_name = *airlock != nullptr ? (*airlock)->meta.key.name : arguments.airlock;
   const auto earlier = ReleasesOfChannel(*objects, airlock_name, arguments.channel);
   std::string warnings;
   const auto images = ResolveImages(std::move(given), *airlock, earlier, arguments.channel, deps, warnings);
-  if (!images) return Failed(images.error());
+  if (!images) return Unusable(images.error());
 
   const std::string name = reception::ReleaseName(arguments.channel, arguments.version);
   const Json release = api::ReleaseManifest(name, airlock_name, arguments.channel, arguments.version, *images);
@@ -222,8 +222,8 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   for (const api::Release* other : earlier) {
     if (airlock::CompareVersions(other->version, arguments.version) != 0) continue;
     if (!std::ranges::is_permutation(other->Artifacts(), *images, same_image))
-      return Failed(Error::Conflict(fmt::format(
-          "the Release {} has this version with other images: give a higher version", other->meta.key.name)));
+      return Unusable(fmt::format("the Release {} has this version with other images: give a higher version",
+                                  other->meta.key.name));
     if (!prints) return {fmt::format("release.rempart.dev/{} unchanged\n", other->meta.key.name), warnings, 0};
   }
   if (!earlier.empty() && airlock::CompareVersions(earlier.front()->version, arguments.version) > 0)
@@ -237,7 +237,7 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
         fmt::format("warning: another chart had this version, so workloads must show this one by the annotation {}\n",
                     api::kChartAnnotation);
   if (prints) return {manifest::YamlBlock(nlohmann::ordered_json(release)) + "\n", warnings, 0};
-  if (auto created = deps.create(release); !created) return Failed(created.error());
+  if (auto created = deps.create(release); !created) return Unusable(created.error());
   std::string said;
   for (const api::ReleaseImage& image : *images) said += fmt::format("{}  {}\n", image.name, image.ref());
   return {said + fmt::format("release.rempart.dev/{} created\n", name), warnings, 0};

@@ -42,7 +42,7 @@ std::expected<Signing, CommandResult> PrepareSigning(const ReleaseArguments& arg
   if (!valid || *valid < std::chrono::seconds(1) || *valid > kLongest)
     return std::unexpected(Unusable("--valid: give a duration between one second and one year, like 720h"));
   auto key = SigningKey(arguments.key, arguments.passphrase_file, deps.passphrase);
-  if (!key) return std::unexpected(Failed(key.error()));
+  if (!key) return std::unexpected(Unusable(key.error()));
   return Signing{*std::move(key), std::chrono::floor<std::chrono::seconds>(deps.now + *valid)};
 }
 
@@ -55,14 +55,14 @@ struct ToSign {
 
 CommandResult SignAndApply(ToSign what, const api::Airlock& airlock, const Signing& signing,
                            const ReleaseArguments& arguments, const ReleaseDeps& deps) {
-  if (!airlock.Usable()) return Failed(Error::Invalid(airlock.invalid));
+  if (!airlock.Usable()) return Unusable(airlock.invalid);
   const auto approver = std::ranges::find_if(
       airlock.approvers, [&](const api::Approver& one) { return one.key.SameKey(signing.key.public_key()); });
   if (approver == airlock.approvers.end())
-    return Failed(Error::Denied(
-        fmt::format("--key {}: is not the key of an approver of airlock {}", arguments.key, airlock.meta.key.name)));
+    return Refused(
+        fmt::format("--key {}: is not the key of an approver of airlock {}", arguments.key, airlock.meta.key.name));
   const auto envelope = crypto::SignDsse(std::string(airlock::kApprovalPayloadType), what.statement, signing.key);
-  if (!envelope) return Failed(envelope.error());
+  if (!envelope) return Unusable(envelope.error());
   // A second approval by the same person, for another attempt or a longer time, creates another object.
   std::string name = fmt::format("{}.{}.{}", what.name.substr(0, 180), approver->name.substr(0, 40),
                                  DigestOf(what.statement).substr(0, 8));
@@ -76,7 +76,7 @@ CommandResult SignAndApply(ToSign what, const api::Airlock& airlock, const Signi
                          {"spec", std::move(what.spec)}};
   const std::string said = approver->name + " approves " + what.shown;
   if (arguments.dry_run) return {manifest.dump(2) + "\n", said, 0};
-  if (auto created = deps.create(manifest); !created) return Failed(created.error());
+  if (auto created = deps.create(manifest); !created) return Unusable(created.error());
   return {"", said + fmt::format("releaseapproval.rempart.dev/{} created\n", name), 0};
 }
 
@@ -190,9 +190,9 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
     if (!content) return Fail(std::move(content).error());
     return ReadReleaseSubject(*std::move(content), arguments.from, arguments.name);
   }();
-  if (!subject) return Failed(subject.error());
+  if (!subject) return Unusable(subject.error());
   const auto& [release, airlock, cluster] = *subject;
-  if (!release.Usable()) return Failed(Error::Invalid(release.invalid));
+  if (!release.Usable()) return Unusable(release.invalid);
   const std::string& name = release.meta.key.name;
   std::string shown = fmt::format("{} (version {} of channel {}) until {}:\n", name, release.version, release.channel,
                                   FormatTime(signing->until));
@@ -206,19 +206,18 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
                     urgent->ignore_windows ? ", also outside maintenance windows" : "");
     // Whoever writes the Release must not get a short soak signed unnoticed.
     if (!arguments.urgent)
-      return Failed(
-          Error::Invalid(fmt::format("{} is urgent: {}. Add --urgent to approve it as urgent", name, urgency)));
+      return Refused(fmt::format("{} is urgent: {}. Add --urgent to approve it as urgent", name, urgency));
     shown += "Urgent:   " + urgency + "\n";
   } else if (arguments.urgent) {
-    return Failed(Error::Invalid(fmt::format("--urgent: {} is not urgent: set its spec.urgent.reason first", name)));
+    return Unusable(fmt::format("--urgent: {} is not urgent: set its spec.urgent.reason first", name));
   }
   if (const auto images = airlock::UnsignedImages(release, airlock); !images.empty()) {
     const std::string list = fmt::format("{}", fmt::join(images, ", "));
     if (!arguments.is_unsigned)
-      return Failed(Error::Invalid(fmt::format(
+      return Refused(fmt::format(
           "{} has images that the supplier does not sign: {}. Compare their digests with those that the supplier "
           "publishes, and add --unsigned",
-          name, list)));
+          name, list));
     shown += "Unsigned: " + list + "\n";
   }
   ReleaseDeps sources = deps;
@@ -226,11 +225,11 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
   // Otherwise the evidence refuses the approval, before an unverified chart is rendered.
   const bool may_pass = !airlock.reception || airlock::IsApprovable(airlock::CurrentEvaluation(release, airlock));
   const auto chart = may_pass ? PlanChartTerms(*subject, arguments, sources) : ChartTerms();
-  if (!chart) return Failed(chart.error());
+  if (!chart) return Refused(chart.error().message);
   ReleaseArguments of_evidence = arguments;
   std::erase_if(of_evidence.accept, [&](const std::string& one) { return chart->accepted.contains(one); });
   const auto terms = PlanEvidenceTerms(*subject, of_evidence, deps.now);
-  if (!terms) return Failed(terms.error());
+  if (!terms) return Refused(terms.error().message);
   shown += DescribeChecks(airlock::CurrentEvaluation(release, airlock)) + DescribeEvidence(*subject, arguments, deps) +
            chart->shown;
   const airlock::EvidenceTerms pinned = terms->value_or(airlock::EvidenceTerms());
@@ -247,17 +246,15 @@ CommandResult RestoreReleases(const ReleaseArguments& arguments, const ReleaseDe
   const auto signing = PrepareSigning(arguments, deps);
   if (!signing) return signing.error();
   const auto objects = arguments.from.empty() ? deps.objects() : ReadObjectsFile(arguments.from);
-  if (!objects) return Failed(objects.error());
+  if (!objects) return Unusable(objects.error());
   const std::string& name = arguments.airlock;
   const api::Airlock* airlock = FindByName(objects->airlocks, name);
-  if (airlock == nullptr)
-    return Failed(Error::NotFound(fmt::format("Airlock {} does not exist: apply it first", name)));
-  if (objects->cluster.empty())
-    return Failed(Error::Invalid(arguments.from + ": add the Namespace kube-system of the new cluster"));
+  if (airlock == nullptr) return Unusable(fmt::format("Airlock {} does not exist: apply it first", name));
+  if (objects->cluster.empty()) return Unusable(arguments.from + ": add the Namespace kube-system of the new cluster");
   const auto history = arguments.history.empty() ? airlock::History() : ReadHistoryFile(arguments.history, name);
-  if (!history) return Failed(history.error());
+  if (!history) return Unusable(history.error());
   const auto plan = PlanRestore(arguments, *history, objects->releases);
-  if (!plan) return Failed(plan.error());
+  if (!plan) return Unusable(plan.error());
 
   std::string shown = fmt::format("the restore of airlock {} until {}:\n", name, FormatTime(signing->until));
   for (const airlock::RestoredRelease& one : plan->releases) {
@@ -276,9 +273,9 @@ CommandResult RestoreReleases(const ReleaseArguments& arguments, const ReleaseDe
         newer);
   std::string statement = airlock::RestoreStatement(plan->releases, *airlock, objects->cluster, signing->until);
   if (statement.size() > kMaxRestoreStatement)
-    return Failed(
-        Error::Invalid("the statement is too large for one approval: restore one --channel at a time, or name releases "
-                       "with --proven instead of --history"));
+    return Unusable(
+        "the statement is too large for one approval: restore one --channel at a time, or name releases "
+        "with --proven instead of --history");
   return SignAndApply({std::move(statement), "restore." + name, {{"restores", name}}, std::move(shown)}, *airlock,
                       *signing, arguments, deps);
 }

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/cli/common/flags.h"
 #include "operator/cli/rules/static_policies.h"
 #include "src/manifest/write_yaml.h"
 
@@ -31,9 +32,8 @@ CLI::App* AddPoliciesCommand(CLI::App& app, PoliciesArguments& arguments) {
   policies->add_flag("--static", arguments.as_files,
                      "Print files that API servers load at start (Kubernetes 1.36: feature gate "
                      "ManifestBasedAdmissionControlConfig)");
-  policies->add_option("-o,--output", arguments.format, "json or yaml; files are YAML")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"json", "yaml"}));
+  AddOutputFlag(*policies, arguments.format, {"json", "yaml"})->description("Output format; --static prints YAML");
+  AddExample(*policies, "policies -o yaml");
   return policies;
 }
 

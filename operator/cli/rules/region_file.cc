@@ -8,9 +8,11 @@
 
 #include "operator/api/names.h"
 #include "operator/cli/rules/region_schema.h"
+#include "src/base/json_members.h"
 #include "src/base/read_file.h"
 #include "src/kube/decode.h"
 #include "src/manifest/for_each_object.h"
+#include "src/manifest/yaml.h"
 
 namespace rempart::cli {
 namespace {
@@ -83,7 +85,22 @@ Result<RegionFile> LoadRegionFile(const std::string& file) {
   constexpr std::size_t kMaxRegionFile = 4 * 1024 * 1024;
   auto content = ReadFile(file, kMaxRegionFile);
   if (!content) return Fail(std::move(content.error()));
+  if (const Json values = ParseChartValues(*content); values.contains("region"))
+    return ReadRegion(CompactJson(RegionOfChartValues(values)), file);
   return ReadRegion(*std::move(content), file);
+}
+
+Json ParseChartValues(std::string content) {
+  manifest::NormalizeText(content);
+  auto values = manifest::ParseYaml(content, manifest::YamlScalars::kKubernetes);
+  return values && values->is_object() && !values->contains("kind") ? *std::move(values) : Json();
+}
+
+Json RegionOfChartValues(const Json& values) {
+  return {{"apiVersion", api::kRegions.ApiVersion()},
+          {"kind", api::kRegions.kind},
+          {"metadata", {{"name", ValueAt(values, {"region", "name"})}}},
+          {"spec", ValueAt(values, {"region", "spec"})}};
 }
 
 Result<std::vector<api::HostingProfile>> ReadProfiles(std::string content, const std::string& file) {

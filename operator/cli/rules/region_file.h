@@ -7,6 +7,7 @@
 #include "operator/api/hosting_profile.h"
 #include "operator/api/sovereign_region.h"
 #include "operator/cli/rules/rules.h"
+#include "src/base/json.h"
 #include "src/base/result.h"
 
 namespace rempart::cli {
@@ -25,8 +26,13 @@ struct RegionFile {
 // and what is dropped would judge nothing. `file` is for errors. kInvalid: no region, more than one, or an object that
 // cannot be used, with field and fix.
 Result<RegionFile> ReadRegion(std::string content, const std::string& file);
-// The same, from the file of this name.
+// The same, from the file of this name, which may also be the chart's values.
 Result<RegionFile> LoadRegionFile(const std::string& file);
+
+// Returns null unless `content` is one YAML map without a kind, as the chart's values are.
+Json ParseChartValues(std::string content);
+// The SovereignRegion that the chart renders from these values.
+Json RegionOfChartValues(const Json& values);
 
 // The HostingProfiles among the documents of `content`, read in the same way.
 Result<std::vector<api::HostingProfile>> ReadProfiles(std::string content, const std::string& file);

@@ -11,7 +11,7 @@
 namespace rempart::cli::support {
 namespace {
 
-CommandResult NotApproved(const std::string& why) { return Failed(Error::Invalid("not approved: " + why)); }
+CommandResult NotApproved(const std::string& why) { return Refused("not approved: " + why); }
 
 std::string DescribeForApprover(const Request& request, WallTime now) {
   std::string text = fmt::format(
@@ -157,6 +157,7 @@ CommandResult Approve(const SupportArguments& arguments, const Request& request,
   deps.show(DescribeForApprover(request, caller.now));
   if (!level)
     deps.show("Warning: other bindings were not checked for exec: you may not create localsubjectaccessreviews.\n");
+  if (arguments.dry_run) return {"Dry run: nothing was changed.\n"};
   if (!arguments.yes) {
     const auto confirmed = deps.confirm("Approve?");
     if (!confirmed) return Unusable("there is no terminal to confirm on, so nothing was changed: add --yes");

@@ -63,7 +63,7 @@ bool IsPolicyDenial(const Error& error) {
 
 CommandResult CallFailed(const Error& error) {
   const std::string message = Printable(error.message, 4096);
-  return IsPolicyDenial(error) ? Failed(Error::Denied(message)) : Unusable(message);
+  return IsPolicyDenial(error) ? Refused(message) : Unusable(message);
 }
 
 std::string Shown(std::string_view text) { return Printable(text, 1024); }

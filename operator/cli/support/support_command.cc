@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 
 #include "operator/cli/common/flag_values.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/support/support_actions.h"
 
 namespace rempart::cli {
@@ -13,10 +14,11 @@ using SupportAction = SupportArguments::Action;
 CLI::App* AddSupportAction(CLI::App& parent, SupportArguments& arguments, SupportAction action, const char* name,
                            const char* about) {
   auto* command = parent.add_subcommand(name, about)->callback([&arguments, action] { arguments.action = action; });
-  command->add_option("-n,--namespace", arguments.ns, "The tenant's namespace; default the context's")
-      ->transform(CleanFlagValue);
+  AddNamespaceFlag(*command, arguments.ns, "The tenant's namespace; default the context's");
   if (action != SupportAction::kList && action != SupportAction::kRequest)
     command->add_option("NAME", arguments.name, "Name of the SupportAccess")->required();
+  if (action != SupportAction::kList && action != SupportAction::kKubeconfig)
+    AddDryRunFlag(*command, arguments.dry_run, "Print what would happen, and change nothing");
   return command;
 }
 
@@ -37,6 +39,7 @@ void AddSupportRequest(CLI::App& parent, SupportArguments& arguments) {
             arguments.duration = *duration;
           },
           "How long, counted from now and not from the approval, like 2h")
+      ->transform(DaysAsHours)
       ->type_name("DURATION")
       ->required();
   request->add_option("--person", arguments.person, "User name of the person who gets access; default your own");
@@ -65,10 +68,9 @@ CLI::App* AddSupportCommand(CLI::App& app, SupportArguments& arguments) {
       ->add_flag("--restart-pods", arguments.restart_pods,
                  "Also evict the namespace's pods, all at once, which ends open sessions");
   auto* list = AddSupportAction(*parent, arguments, SupportAction::kList, "list", "List requests and their state");
-  list->add_flag("-A,--all-namespaces", arguments.all_namespaces, "List those of all namespaces");
-  list->add_option("-o,--output", arguments.format, "table or json")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"table", "json"}));
+  AddExample(*list, "support list -A");
+  AddAllNamespacesFlag(*list, arguments.all_namespaces, "List those of all namespaces");
+  AddOutputFlag(*list, arguments.format, {"table", "json"});
   return parent;
 }
 

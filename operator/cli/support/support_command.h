@@ -25,7 +25,7 @@ struct SupportArguments {
   std::string ns, name;
   std::string person, reason, country, level;  // of `request`; the level as it is typed
   Duration duration{};
-  bool yes = false, restart_pods = false, all_namespaces = false;
+  bool yes = false, restart_pods = false, all_namespaces = false, dry_run = false;
   std::string file;  // --out
   std::string format = "table";
 };

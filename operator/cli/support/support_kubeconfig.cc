@@ -59,7 +59,7 @@ Json KubeconfigFor(const kube::UserConfig& connection, const Request& request, c
 
 CommandResult WriteKubeconfig(const SupportArguments& arguments, const Request& request, const Caller& caller,
                               const SupportDeps& deps) {
-  const auto refused = [](const std::string& why) { return Failed(Error::Invalid("no kubeconfig: " + why)); };
+  const auto refused = [](const std::string& why) { return Refused("no kubeconfig: " + why); };
   if (caller.name != request.person)
     return refused(fmt::format("the request is for {}, and you are {}", Shown(request.person), Shown(caller.name)));
   if (const auto why = WhyNoToken(request, caller.now)) return refused(*why);

@@ -39,10 +39,15 @@ CommandResult CreateRequest(const SupportArguments& arguments, const Caller& cal
     object["metadata"]["name"] = arguments.name;
   }
   const auto created = JsonOfReply(deps.api.Create(api::kSupportAccesses, arguments.ns,
-                                                   object.dump(-1, ' ', false, Json::error_handler_t::replace), {}));
+                                                   object.dump(-1, ' ', false, Json::error_handler_t::replace), {},
+                                                   arguments.dry_run ? "dryRun=All" : ""));
   if (!created) return CallFailed(created.error());
   const auto request = ReadRequest(*created);
   if (!request) return CallFailed(request.error());
+  if (arguments.dry_run) {
+    return {fmt::format("Would request {} access to the namespace {} for {}, until {}.\n", request->level,
+                        Shown(request->key.ns), Shown(request->person), FormatTime(request->until))};
+  }
   return {
       fmt::format("Requested {} access to the namespace {} for {}, until {}.\nThe tenant approves it with:\n  {}\n"
                   "Then {} runs:\n  {} --out {}.kubeconfig\n",

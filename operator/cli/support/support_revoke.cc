@@ -84,6 +84,10 @@ CommandResult EndOwnAccess(kube::Api& api, const Request& request) {
 
 CommandResult Revoke(const SupportArguments& arguments, const Request& request, const Caller& caller,
                      const SupportDeps& deps) {
+  if (arguments.dry_run) {
+    return {fmt::format("Would revoke {} of {}{}.\n", Shown(request.key.ToString()), Shown(request.person),
+                        arguments.restart_pods ? ", and evict the namespace's pods" : "")};
+  }
   const auto account = deps.api.Get(api::kSupportAccounts, {request.key.ns, AccountName(request)}, {});
   const bool no_account = !account && account.error().kind == ErrorKind::kNotFound;
   const bool repeated = request.revoked_by && no_account;

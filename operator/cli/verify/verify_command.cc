@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "operator/cli/common/flags.h"
 #include "operator/cli/keys/ledger_command.h"
 #include "operator/cli/keys/ledger_inputs.h"
 #include "operator/cli/verify/folder_reader.h"
@@ -117,9 +118,7 @@ CLI::App* AddVerifyCommand(CLI::App& app, VerifyArguments& arguments) {
       ->needs(approver_key);
   verify->add_option("--at", arguments.at, "Time at which attestations must be valid (RFC 3339); default: now");
   verify->add_flag("--all", arguments.all, "Print every row of long tables");
-  verify->add_option("-o,--output", arguments.format, "table or json")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"table", "json"}));
+  AddOutputFlag(*verify, arguments.format, {"table", "json"});
   return verify;
 }
 
@@ -136,6 +135,10 @@ CommandResult VerifyEvidence(const VerifyArguments& arguments, WallTime now) {
   const FolderVerdict verdict = ConcludeVerdict(*std::move(found), *policy);
   return {arguments.format == "json" ? VerdictJson(verdict, *policy) : VerdictTable(verdict, *policy, arguments.all),
           "", LedgerExitCode(verdict.answer)};
+}
+
+CommandResult RunVerifyCommand(const VerifyArguments& arguments, CommandContext& context) {
+  return VerifyEvidence(arguments, context.clock().Now());
 }
 
 }  // namespace rempart::cli

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/cli/common/command_context.h"
 #include "operator/cli/common/command_result.h"
 #include "src/base/clock.h"
 
@@ -29,5 +30,6 @@ CLI::App* AddVerifyCommand(CLI::App& app, VerifyArguments& arguments);
 
 // Exit code 0: every document was checked, and passed. 1: a check failed. 2: something could not be checked.
 CommandResult VerifyEvidence(const VerifyArguments& arguments, WallTime now);
+CommandResult RunVerifyCommand(const VerifyArguments& arguments, CommandContext& context);
 
 }  // namespace rempart::cli

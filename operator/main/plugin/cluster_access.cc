@@ -10,6 +10,7 @@
 #include "src/base/json_members.h"
 #include "src/daemon/environment.h"
 #include "src/daemon/version.h"
+#include "src/http/header_text.h"
 #include "src/kube/decode.h"
 #include "src/kube/discovery.h"
 #include "src/kube/kubeconfig_user.h"
@@ -65,11 +66,26 @@ Status AddReleasedImages(kube::Api& api, api::SovereignRegion& region) {
   return {};
 }
 
+Result<http::Headers> ImpersonationOf(const cli::GlobalFlags& flags) {
+  http::Headers headers{{"Impersonate-User", flags.as_user}};
+  if (!flags.as_uid.empty()) headers.emplace_back("Impersonate-Uid", flags.as_uid);
+  for (const std::string& group : flags.as_groups) headers.emplace_back("Impersonate-Group", group);
+  for (const auto& [name, value] : headers)
+    if (!http::CheckHeader(name, value))
+      return Fail(Error::Invalid("--as, --as-group or --as-uid: remove its control characters"));
+  return headers;
+}
+
 }  // namespace
 
-Status Cluster::Connect(const std::string& kubeconfig, const std::string& context, bool person) {
-  const auto found = kube::LoadUserConfig({kubeconfig, context}, FromEnvironment);
+Status Cluster::Connect(const cli::GlobalFlags& flags, bool person) {
+  auto found = kube::LoadUserConfig({flags.kubeconfig, flags.context}, FromEnvironment);
   if (!found) return Fail(Error(found.error()));
+  if (!flags.as_user.empty()) {
+    auto headers = ImpersonationOf(flags);
+    if (!headers) return Fail(std::move(headers).error());
+    found->impersonation = *std::move(headers);
+  }
   auto made = kube::MakeApi(found->config, clock_, random_, metrics_, UserAgent("kubectl-rempart"),
                             kube::ClientsFor(*found), person ? kube::PluginsFor(*found) : kube::RunExecPlugin);
   if (!made) return Fail(std::move(made.error()).While("client of " + found->config.server));

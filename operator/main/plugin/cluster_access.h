@@ -14,6 +14,7 @@
 #include "operator/api/observed.h"
 #include "operator/api/sovereign_region.h"
 #include "operator/cli/check/region_choice.h"
+#include "operator/cli/common/command_context.h"
 #include "operator/cli/nodes/attest_command.h"
 #include "operator/cli/release/release_command.h"
 #include "operator/cli/rules/explain_rule.h"
@@ -31,7 +32,7 @@ namespace rempart {
 class Cluster {
  public:
   // `person`: somebody waits, and can answer a credential plugin; else it has 20 s, and nobody reads what it says.
-  Status Connect(const std::string& kubeconfig, const std::string& context, bool person = true);
+  Status Connect(const cli::GlobalFlags& flags, bool person = true);
   kube::Api& api() { return *api_; }
   const std::string& default_namespace() const { return default_namespace_; }  // of the context
 

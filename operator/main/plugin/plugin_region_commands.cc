@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <CLI/CLI.hpp>
 #include <chrono>
 #include <cstdio>
 #include <nlohmann/json.hpp>
@@ -11,6 +12,7 @@
 #include "operator/checks/facts/fact_reader.h"
 #include "operator/checks/facts/read_encryption.h"
 #include "operator/cli/common/completion.h"
+#include "operator/cli/common/flags.h"
 #include "operator/cli/nodes/explain.h"
 #include "operator/cli/rules/explain_rule.h"
 #include "operator/cli/rules/region_file.h"
@@ -33,7 +35,6 @@ namespace {
 using namespace rempart::cli;
 
 constexpr unsigned kCompletionSeconds = 3;
-constexpr std::size_t kUsualWidth = 100;
 constexpr std::chrono::seconds kStatusRefreshInterval{2};
 
 Result<crypto::Secret> AskNewPassphrase() {
@@ -58,8 +59,7 @@ Result<std::string> ExplainNode(kube::Api& api, const std::string& name, WallTim
 }
 
 // Uses the region file, else the cluster's regions if it answers quickly, else none: rules can be explained offline.
-Result<cli::RulesOfWhom> WhoseRules(const std::string& region_file, const std::string& kubeconfig,
-                                    const std::string& context) {
+Result<cli::RulesOfWhom> WhoseRules(const std::string& region_file, const GlobalFlags& flags) {
   if (!region_file.empty()) {
     auto read = cli::LoadRegionFile(region_file);
     if (!read) return Fail(std::move(read.error()));
@@ -68,19 +68,18 @@ Result<cli::RulesOfWhom> WhoseRules(const std::string& region_file, const std::s
     return whom;
   }
   Cluster cluster;
-  const auto connected = cluster.Connect(kubeconfig, context, false);
-  if (!connected && !(kubeconfig.empty() && context.empty())) return Fail(Error(connected.error()));
+  const auto connected = cluster.Connect(flags, false);
+  if (!connected && !(flags.kubeconfig.empty() && flags.context.empty())) return Fail(Error(connected.error()));
   return connected ? RegionsAtHand(cluster.api()) : cli::RulesOfWhom();
 }
 
-// `cluster` and `flags` outlive the result.
-CheckDeps MakeCheckDeps(Cluster& cluster, const GlobalFlags& flags) {
+// `context` outlives the result.
+CheckDeps MakeCheckDeps(PluginContext& context) {
   CheckDeps deps;
   deps.read_stdin = ReadAllStdin;
   deps.cluster = [&]() -> Result<cli::ClusterView> {
-    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Fail(std::move(connected.error()));
-    return ViewCluster(cluster);
+    if (const auto api = context.Connect(); !api) return Fail(api.error());
+    return ViewCluster(context.cluster());
   };
   deps.context = rules::PolicyContext::Of(kUsualOperator);
   deps.make_judge = cli::JudgeBy;
@@ -89,74 +88,81 @@ CheckDeps MakeCheckDeps(Cluster& cluster, const GlobalFlags& flags) {
   return deps;
 }
 
-int RunOnRegion(const GlobalFlags& flags, const std::function<CommandResult(const EnforceDeps&)>& command) {
-  Cluster cluster;
-  if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-    return Complain(connected.error());
-  SystemClock clock;
-  return Print(command({.api = cluster.api(),
-                        .now = [&] { return clock.Now(); },
-                        .pause = [&](Duration time) { clock.SleepFor(time, {}); },
-                        .show = [](const std::string& text) { Print({text}); },
-                        .confirm = Confirm,
-                        .page = PageOf(STDOUT_FILENO, kUsualWidth),
-                        .read_stdin = ReadAllStdin}));
+CommandResult TextOrError(const Result<std::string>& text) {
+  return text ? CommandResult{*text} : Unusable(text.error());
 }
 
-int PrintText(const Result<std::string>& text) {
-  if (!text) return Complain(text.error());
-  std::fputs(text->c_str(), stdout);
-  return 0;
+void AddRegionFileFlag(CLI::App& command, ExplainArguments& arguments) {
+  command.add_option("--region", arguments.region_file,
+                     "Read the SovereignRegion from this file instead of the cluster");
 }
 
 }  // namespace
 
-int RunInitCommand(const InitArguments& arguments, const GlobalFlags& flags) {
-  InitDeps deps{.read = ReadFile, .write = ReplaceFile, .now = SystemClock().Now()};
+void AddExplainNodeCommand(CLI::App& explain, ExplainArguments& arguments) {
+  auto* command = explain.add_subcommand("node", "Show each source of a node's location, and each region's verdict");
+  AddExample(*command, "explain node worker-7");
+  command->add_option("NAME", arguments.name, "The node")->required();
+}
+
+CommandResult RunExplainNodeCommand(const ExplainArguments& arguments, PluginContext& context) {
+  const auto api = context.Connect();
+  if (!api) return Unusable(api.error());
+  return TextOrError(ExplainNode(**api, arguments.name, context.clock().Now()));
+}
+
+void AddExplainRuleCommand(CLI::App& explain, ExplainArguments& arguments) {
+  auto* command = explain.add_subcommand("rule", "Show what a rule requires, why, and how to fix a denial");
+  AddExample(*command, "explain rule RP-301");
+  command->add_option("ID", arguments.name, "The rule, like RP-301")->required();
+  command->add_flag("--cel", arguments.cel, "Also print the CEL expression that the API server evaluates");
+  AddRegionFileFlag(*command, arguments);
+}
+
+CommandResult RunExplainRuleCommand(const ExplainArguments& arguments, PluginContext& context) {
+  const auto whom = WhoseRules(arguments.region_file, context.flags());
+  if (!whom) return Unusable(whom.error());
+  return TextOrError(ExplainRule(arguments.name, *whom, arguments.cel, context.page()));
+}
+
+void AddRulesCommand(CLI::App& app, ExplainArguments& arguments) {
+  auto* command = app.add_subcommand("rules", "List the regions' admission rules; without a region, all rules");
+  AddExample(*command, "rules -o json");
+  AddOutputFlag(*command, arguments.format, {"table", "json"});
+  AddRegionFileFlag(*command, arguments);
+}
+
+CommandResult RunRulesCommand(const ExplainArguments& arguments, PluginContext& context) {
+  const auto whom = WhoseRules(arguments.region_file, context.flags());
+  if (!whom) return Unusable(whom.error());
+  return TextOrError(arguments.format == "json" ? RulesJson(*whom) : ListRules(*whom, context.page()));
+}
+
+CommandResult RunInitCommand(const InitArguments& arguments, PluginContext& context) {
+  InitDeps deps{.read = ReadFile, .write = ReplaceFile, .now = context.clock().Now()};
   deps.exists = [](const std::string& file) { return ::access(file.c_str(), F_OK) == 0; };
   deps.inventory = [&]() -> Result<ClusterInventory> {
-    Cluster cluster;
-    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Fail(std::move(connected.error()));
-    return ReadInventory(cluster.api());
+    const auto api = context.Connect();
+    return api ? ReadInventory(**api) : Fail(api.error());
   };
-  return Print(Init(arguments, deps));
+  return Init(arguments, deps);
 }
 
-int RunEnforceCommand(const EnforceArguments& arguments, const GlobalFlags& flags) {
-  return RunOnRegion(flags, [&](const EnforceDeps& deps) { return Enforce(arguments, deps); });
-}
-
-int RunEmergencyCommand(const EmergencyArguments& arguments, const GlobalFlags& flags) {
-  return RunOnRegion(flags, [&](const EnforceDeps& deps) { return RunEmergency(arguments, deps); });
-}
-
-int RunIdentityCommand(const IdentityArguments& arguments, const GlobalFlags& flags) {
-  Cluster cluster;
-  const auto connect = [&]() -> Result<kube::Api*> {
-    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Fail(std::move(connected.error()));
-    return &cluster.api();
-  };
-  return Print(RunIdentity(arguments, connect));
-}
-
-int RunStatusCommand(const StatusArguments& arguments, const GlobalFlags& flags) {
-  Cluster cluster;
+CommandResult RunStatusCommand(const StatusArguments& arguments, PluginContext& context) {
+  Cluster& cluster = context.cluster();
   StatusDeps deps;
   deps.regions = [&](const std::string& name) -> Result<RegionObjects> {
-    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Fail(std::move(connected.error()));
+    if (const auto api = context.Connect(); !api) return Fail(api.error());
     auto regions = ReadRegionObjects(cluster.api(), name);
     if (!regions) return regions;
     // --watch waits for the operator's audit: one of its own every two seconds would load the API server.
-    auto refreshed = audit::RefreshStatuses(cluster.api(), regions->items, !arguments.watch, SystemClock().Now());
+    auto refreshed = audit::RefreshStatuses(cluster.api(), regions->items, !arguments.watch, context.clock().Now());
     if (!refreshed) return Fail(std::move(refreshed.error()));
     return regions;
   };
   deps.rules = cli::RuleTexts();
-  deps.page = PageOf(STDOUT_FILENO, kUsualWidth);
-  SystemClock clock;
+  deps.page = context.page();
+  Clock& clock = context.clock();
   deps.now = clock.Now();
   deps.secrets = [&] {
     return checks::ReadSecretsEncryption(cluster.api(), clock, std::chrono::seconds(arguments.secrets_timeout_seconds));
@@ -169,25 +175,26 @@ int RunStatusCommand(const StatusArguments& arguments, const GlobalFlags& flags)
       reader.ReadPerimeter();
       return facts;
     };
-    return Print(ShowStatus(arguments, deps));
+    return ShowStatus(arguments, deps);
   }
   const bool clears = isatty(STDOUT_FILENO) != 0 && arguments.format == "table";
-  return WatchStatus(arguments, deps,
-                     {.now = [&] { return clock.Now(); },
-                      .print =
-                          [&](const CommandResult& result) {
-                            if (clears) std::fputs("\x1b[H\x1b[2J", stdout);
-                            (void)Print(result);
-                          },
-                      .wait = [&] { return std::ferror(stdout) == 0 && clock.SleepFor(kStatusRefreshInterval, {}); }});
+  const int exit_code =
+      WatchStatus(arguments, deps,
+                  {.now = [&] { return clock.Now(); },
+                   .print =
+                       [&](const CommandResult& result) {
+                         if (clears) std::fputs("\x1b[H\x1b[2J", stdout);
+                         (void)Print(result);
+                       },
+                   .wait = [&] { return std::ferror(stdout) == 0 && clock.SleepFor(kStatusRefreshInterval, {}); }});
+  return {"", "", exit_code};
 }
 
-int RunPoliciesCommand(const PoliciesArguments& arguments, const GlobalFlags& flags) {
-  Cluster cluster;
+CommandResult RunPoliciesCommand(const PoliciesArguments& arguments, PluginContext& context) {
+  Cluster& cluster = context.cluster();
   PoliciesDeps deps;
   deps.regions = [&]() -> Result<std::vector<api::SovereignRegion>> {
-    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Fail(std::move(connected.error()));
+    if (const auto api = context.Connect(); !api) return Fail(api.error());
     return ListRegions(cluster.api());
   };
   deps.nodes = [&](const std::vector<api::SovereignRegion>& regions) {
@@ -203,47 +210,26 @@ int RunPoliciesCommand(const PoliciesArguments& arguments, const GlobalFlags& fl
     return target ? std::optional(target->namespaces.governed) : std::nullopt;
   };
   deps.mutates = [&]() -> Result<bool> { return kube::IsServed(cluster.api(), api::kMutatingPolicies, {}); };
-  return Print(Policies(arguments, deps));
+  return Policies(arguments, deps);
 }
 
-int RunExplainNodeCommand(const std::string& node, const GlobalFlags& flags) {
-  Cluster cluster;
-  if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-    return Complain(connected.error());
-  return PrintText(ExplainNode(cluster.api(), node, SystemClock().Now()));
-}
-
-int RunExplainRuleCommand(const std::string& rule, bool cel, const std::string& region_file, const GlobalFlags& flags) {
-  const auto whom = WhoseRules(region_file, flags.kubeconfig, flags.context);
-  if (!whom) return Complain(whom.error());
-  return PrintText(ExplainRule(rule, *whom, cel, PageOf(STDOUT_FILENO, kUsualWidth)));
-}
-
-int RunRulesCommand(const std::string& format, const std::string& region_file, const GlobalFlags& flags) {
-  const auto whom = WhoseRules(region_file, flags.kubeconfig, flags.context);
-  if (!whom) return Complain(whom.error());
-  return PrintText(format == "json" ? RulesJson(*whom) : ListRules(*whom, PageOf(STDOUT_FILENO, kUsualWidth)));
-}
-
-int RunCheckCommand(CheckArguments arguments, const GlobalFlags& flags) {
-  Cluster cluster;
-  CheckDeps deps = MakeCheckDeps(cluster, flags);
-  if (arguments.ns.empty()) arguments.ns = flags.ns;
+CommandResult RunCheckCommand(CheckArguments arguments, PluginContext& context) {
+  CheckDeps deps = MakeCheckDeps(context);
+  if (arguments.ns.empty()) arguments.ns = context.flags().ns;
   deps.page = PageOf(STDOUT_FILENO, 0);
-  return Print(Check(arguments, deps));
+  return Check(arguments, deps);
 }
 
-int RunFixCommand(FixArguments arguments, const GlobalFlags& flags) {
-  Cluster cluster;
-  CheckDeps deps = MakeCheckDeps(cluster, flags);
-  if (arguments.ns.empty()) arguments.ns = flags.ns;
+CommandResult RunFixCommand(FixArguments arguments, PluginContext& context) {
+  CheckDeps deps = MakeCheckDeps(context);
+  if (arguments.ns.empty()) arguments.ns = context.flags().ns;
   if (arguments.ns.empty()) arguments.ns = FromEnvironment("HELM_NAMESPACE").value_or("");  // by Helm's plugins
   deps.page = PageOf(STDERR_FILENO, 0);
-  SystemClock clock;
-  return Print(Fix(arguments, {deps, RegistriesOfUser(clock), ReplaceFile, InstalledObjectsOf(cluster)}));
+  Clock& clock = context.clock();
+  return Fix(arguments, {deps, RegistriesOfUser(clock), ReplaceFile, InstalledObjectsOf(context.cluster())});
 }
 
-int RunKeygenCommand(const KeygenArguments& arguments) {
+CommandResult RunKeygenCommand(const KeygenArguments& arguments, PluginContext& /*context*/) {
   KeygenDeps deps;
   deps.new_passphrase = AskNewPassphrase;
   deps.write_to_stdout = [](const crypto::Secret& secret) -> Status {
@@ -253,23 +239,22 @@ int RunKeygenCommand(const KeygenArguments& arguments) {
                ? Status()
                : Fail(Error::Transient("write the private key to standard output"));
   };
-  return Print(Keygen(arguments, deps));
+  return Keygen(arguments, deps);
 }
 
-int RunAttestCommand(const AttestArguments& arguments, const GlobalFlags& flags) {
-  Cluster cluster;
+CommandResult RunAttestCommand(const AttestArguments& arguments, PluginContext& context) {
+  Cluster& cluster = context.cluster();
   AttestDeps deps;
-  deps.now = SystemClock().Now();
+  deps.now = context.clock().Now();
   deps.passphrase = [] { return AskSecret("Passphrase of the key: "); };
   deps.subject = [&](const std::string& about, const std::string& name) -> Result<AttestSubject> {
-    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Fail(std::move(connected.error()));
+    if (const auto api = context.Connect(); !api) return Fail(api.error());
     return SubjectOf(cluster.api(), about, name);
   };
   deps.apply = [&](const Json& manifest, const std::optional<api::NodeAttestation>& existing) {
     return ApplyAttestation(cluster.api(), manifest, existing);
   };
-  return Print(Attest(arguments, deps));
+  return Attest(arguments, deps);
 }
 
 int RunCompletion(const CLI::App& app, const std::vector<std::string>& words) {
@@ -278,7 +263,7 @@ int RunCompletion(const CLI::App& app, const std::vector<std::string>& words) {
   const auto of = [](const kube::Resource& resource) {
     return [&resource](const std::string& kubeconfig, const std::string& context) -> std::vector<std::string> {
       Cluster cluster;
-      if (!cluster.Connect(kubeconfig, context, false)) return {};
+      if (!cluster.Connect({kubeconfig, context, ""}, false)) return {};
       return NamesOf(cluster.api(), resource);
     };
   };

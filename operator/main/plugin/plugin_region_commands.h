@@ -1,36 +1,41 @@
 // Connects the plugin's commands about regions, nodes and manifests to the real cluster, clock, files and terminal.
-// Each function prints, and returns the exit code. Main thread.
+// Main thread.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "operator/cli/check/check_command.h"
-#include "operator/cli/emergency/emergency_commands.h"
-#include "operator/cli/enforce/enforce_command.h"
 #include "operator/cli/fix/fix_command.h"
-#include "operator/cli/identity/identity_command.h"
 #include "operator/cli/init/init_command.h"
 #include "operator/cli/nodes/attest_command.h"
 #include "operator/cli/rules/policies_command.h"
 #include "operator/cli/status/status_command.h"
-#include "operator/main/plugin/plugin_io.h"
+#include "operator/main/plugin/plugin_context.h"
 
 namespace rempart::plugin {
 
-int RunInitCommand(const cli::InitArguments& arguments, const GlobalFlags& flags);
-int RunEnforceCommand(const cli::EnforceArguments& arguments, const GlobalFlags& flags);
-int RunEmergencyCommand(const cli::EmergencyArguments& arguments, const GlobalFlags& flags);
-int RunIdentityCommand(const cli::IdentityArguments& arguments, const GlobalFlags& flags);
-int RunStatusCommand(const cli::StatusArguments& arguments, const GlobalFlags& flags);
-int RunPoliciesCommand(const cli::PoliciesArguments& arguments, const GlobalFlags& flags);
-int RunExplainNodeCommand(const std::string& node, const GlobalFlags& flags);
-int RunExplainRuleCommand(const std::string& rule, bool cel, const std::string& region_file, const GlobalFlags& flags);
-int RunRulesCommand(const std::string& format, const std::string& region_file, const GlobalFlags& flags);
-int RunCheckCommand(cli::CheckArguments arguments, const GlobalFlags& flags);
-int RunFixCommand(cli::FixArguments arguments, const GlobalFlags& flags);
-int RunKeygenCommand(const cli::KeygenArguments& arguments);
-int RunAttestCommand(const cli::AttestArguments& arguments, const GlobalFlags& flags);
+struct ExplainArguments {
+  std::string name;  // of a node or a rule
+  std::string region_file, format = "table";
+  bool cel = false;
+};
+void AddExplainNodeCommand(CLI::App& explain, ExplainArguments& arguments);
+void AddExplainRuleCommand(CLI::App& explain, ExplainArguments& arguments);
+void AddRulesCommand(CLI::App& app, ExplainArguments& arguments);
+cli::CommandResult RunExplainNodeCommand(const ExplainArguments& arguments, PluginContext& context);
+cli::CommandResult RunExplainRuleCommand(const ExplainArguments& arguments, PluginContext& context);
+cli::CommandResult RunRulesCommand(const ExplainArguments& arguments, PluginContext& context);
+
+cli::CommandResult RunInitCommand(const cli::InitArguments& arguments, PluginContext& context);
+cli::CommandResult RunStatusCommand(const cli::StatusArguments& arguments, PluginContext& context);
+cli::CommandResult RunPoliciesCommand(const cli::PoliciesArguments& arguments, PluginContext& context);
+cli::CommandResult RunCheckCommand(cli::CheckArguments arguments, PluginContext& context);
+cli::CommandResult RunFixCommand(cli::FixArguments arguments, PluginContext& context);
+cli::CommandResult RunKeygenCommand(const cli::KeygenArguments& arguments, PluginContext& context);
+cli::CommandResult RunAttestCommand(const cli::AttestArguments& arguments, PluginContext& context);
+
+// Prints, and returns the exit code.
 int RunCompletion(const CLI::App& app, const std::vector<std::string>& words);
 
 }  // namespace rempart::plugin

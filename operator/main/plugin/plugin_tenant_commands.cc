@@ -31,13 +31,6 @@ namespace {
 
 using namespace rempart::cli;
 
-// `own` is the subcommand's -n.
-std::string ChooseNamespace(const std::string& own, const GlobalFlags& flags, const Cluster& cluster) {
-  for (const std::string& ns : {own, flags.ns, cluster.default_namespace()})
-    if (!ns.empty()) return ns;
-  return "default";
-}
-
 // `file`: of --from; "" for the cluster.
 Result<ChartTarget> ReadChartTarget(Cluster& cluster, const std::string& region, const std::string& file) {
   ChartTarget target;
@@ -62,74 +55,52 @@ Result<ChartTarget> ReadChartTarget(Cluster& cluster, const std::string& region,
 
 }  // namespace
 
-int RunTenantKeyCommand(KeyArguments arguments, const GlobalFlags& flags) {
-  Cluster cluster;
-  if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-    return Complain(connected.error());
-  arguments.ns = ChooseNamespace(arguments.ns, flags, cluster);
-  SystemClock clock;
-  return Print(RunKeyCommand(arguments, {cluster.api(), clock}));
-}
-
-int RunDestructionCommand(DestructionArguments arguments, const GlobalFlags& flags) {
+CommandResult RunDestructionCommand(DestructionArguments arguments, PluginContext& context) {
   using enum DestructionArguments::Action;
-  if (arguments.action == kVerifyCertificate) return Print(VerifyCertificateFile(arguments));
-  Cluster cluster;
-  if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-    return Complain(connected.error());
-  arguments.ns = ChooseNamespace(arguments.ns, flags, cluster);
-  if (arguments.action == kCertificate) return Print(GetCertificate(arguments, cluster.api()));
-  SystemClock clock;
+  if (arguments.action == kVerifyCertificate) return VerifyCertificateFile(arguments);
+  Cluster& cluster = context.cluster();
+  if (const auto api = context.Connect(); !api) return Unusable(api.error());
+  arguments.ns = context.Namespace(arguments.ns);
+  if (arguments.action == kCertificate) return GetCertificate(arguments, cluster.api());
+  Clock& clock = context.clock();
   std::random_device entropy;
   SeededRandom random(static_cast<std::uint64_t>(entropy()) << 32 | entropy());
-  return Print(DestroyKey(arguments, {.api = cluster.api(),
-                                      .random = random,
-                                      .now = [&] { return clock.Mono(); },
-                                      .pause = [&](Duration time) { clock.SleepFor(time, {}); },
-                                      .show = [](const std::string& text) { Print({text}); },
-                                      .ask = AskWord}));
+  return DestroyKey(arguments, {.api = cluster.api(),
+                                .random = random,
+                                .now = [&] { return clock.Mono(); },
+                                .pause = [&](Duration time) { clock.SleepFor(time, {}); },
+                                .show = [](const std::string& text) { Print({text}); },
+                                .ask = AskWord});
 }
 
-int RunExportCommand(const ExportArguments& arguments, const GlobalFlags& flags) {
-  Cluster cluster;
-  if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-    return Complain(connected.error());
-  SystemClock clock;
-  return Print(ExportLedger(arguments, {cluster.api(), clock}));
-}
-
-int RunImagesCommand(const ImagesArguments& arguments, const GlobalFlags& flags) {
-  SystemClock clock;
+CommandResult RunImagesCommand(const ImagesArguments& arguments, PluginContext& context) {
+  Clock& clock = context.clock();
   ImagesDeps deps{.describe = DescribeImage, .write = ReplaceFile};
   deps.read_stdin = ReadAllStdin;
   deps.regions = [&]() -> Result<std::vector<api::SovereignRegion>> {
-    Cluster cluster;
-    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Fail(std::move(connected.error()));
-    return ListRegions(cluster.api());
+    const auto api = context.Connect();
+    return api ? ListRegions(**api) : Fail(api.error());
   };
   deps.open_registry = [&](const api::RegistryAddress& address) {
     return OpenStore(address, {"kubectl-rempart"}, clock);
   };
   ProgressLine progress(STDERR_FILENO, clock);
   deps.progress = [&](const std::string& line, bool final) { progress.Show(line, final); };
-  return Print(RunImages(arguments, deps));
+  return RunImages(arguments, deps);
 }
 
-int RunReleaseCommand(const ReleaseArguments& arguments, const GlobalFlags& flags) {
-  Cluster cluster;
+CommandResult RunReleaseCommand(const ReleaseArguments& arguments, PluginContext& context) {
+  Cluster& cluster = context.cluster();
   if (arguments.from.empty() && !arguments.offline) {
-    if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Complain(connected.error());
+    if (const auto api = context.Connect(); !api) return Unusable(api.error());
   }
   ReleaseDeps deps;
-  deps.now = SystemClock().Now();
+  deps.now = context.clock().Now();
   deps.passphrase = [] { return AskSecret("Passphrase of the key: "); };
   deps.list = [&] { return ListAsJson(cluster.api(), api::kReleases); };
   deps.airlocks = [&] { return ListAsJson(cluster.api(), api::kAirlocks); };
-  SystemClock registry_clock;
   deps.open_registry = [&](const api::RegistryAddress& address) -> Result<std::unique_ptr<oci::Registry>> {
-    return OpenStore(address, {"kubectl-rempart", "", std::chrono::seconds(10), 0}, registry_clock);
+    return OpenStore(address, {"kubectl-rempart", "", std::chrono::seconds(10), 0}, context.clock());
   };
   deps.objects = [&] { return ListReleaseObjects(cluster.api()); };
   deps.run_helm = RunHelmTemplate;
@@ -138,75 +109,81 @@ int RunReleaseCommand(const ReleaseArguments& arguments, const GlobalFlags& flag
   deps.show = [](const std::string& text) {
     Print({isatty(STDOUT_FILENO) != 0 ? "\x1b[H\x1b[J" + text : text + "\n"});
   };
-  deps.wait = [] {
-    SystemClock clock;
-    clock.SleepFor(std::chrono::seconds(1), {});
-    return clock.Now();
+  deps.wait = [&] {
+    context.clock().SleepFor(std::chrono::seconds(1), {});
+    return context.clock().Now();
   };
   deps.get = [&](const std::string& name) { return GetRelease(cluster.api(), name); };
   deps.subject = [&](const std::string& name) { return ReleaseSubjectOf(cluster.api(), name); };
   deps.patch = [&](const std::string& name, const Json& patch) { return PatchRelease(cluster.api(), name, patch); };
   deps.create = [&](const Json& manifest) { return CreateReleaseObject(cluster.api(), manifest); };
-  return Print(RunRelease(arguments, deps));
+  return RunRelease(arguments, deps);
 }
 
-int RunSupportCommand(SupportArguments arguments, const GlobalFlags& flags) {
-  const kube::LoadOptions options{flags.kubeconfig, flags.context};
+CommandResult RunSupportCommand(SupportArguments arguments, PluginContext& context) {
+  const kube::LoadOptions options{context.flags().kubeconfig, context.flags().context};
   constexpr std::size_t kMaxKubeconfig = 1024 * 1024;
-  Cluster cluster;
-  if (const auto connected = cluster.Connect(options.kubeconfig, options.context); !connected)
-    return Complain(connected.error());
-  arguments.ns = ChooseNamespace(arguments.ns, flags, cluster);
-  arguments.all_namespaces |= flags.all_namespaces;
-  return Print(RunSupport(arguments, {.api = cluster.api(),
-                                      .now = [] { return SystemClock().Now(); },
-                                      .show = [](const std::string& text) { Print({text}); },
-                                      .confirm = Confirm,
-                                      .connection = [&] { return kube::LoadUserConfig(options, FromEnvironment); },
-                                      .read = [](const std::string& file) { return ReadFile(file, kMaxKubeconfig); },
-                                      .write = WriteFile}));
+  Cluster& cluster = context.cluster();
+  if (const auto api = context.Connect(); !api) return Unusable(api.error());
+  arguments.ns = context.Namespace(arguments.ns);
+  arguments.all_namespaces |= context.flags().all_namespaces;
+  return RunSupport(arguments, {.api = cluster.api(),
+                                .now = [&] { return context.clock().Now(); },
+                                .show = [](const std::string& text) { Print({text}); },
+                                .confirm = Confirm,
+                                .connection = [&] { return kube::LoadUserConfig(options, FromEnvironment); },
+                                .read = [](const std::string& file) { return ReadFile(file, kMaxKubeconfig); },
+                                .write = WriteFile});
 }
 
-int RunAccessReviewCommand(AccessReviewArguments arguments, const GlobalFlags& flags) {
-  arguments.all_namespaces |= flags.all_namespaces;
-  Cluster cluster;
-  if (const auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-    return Complain(connected.error());
-  arguments.ns = ChooseNamespace(arguments.ns, flags, cluster);
-  return Print(RunAccessReview(arguments, cluster.api(), SystemClock().Now()));
+CommandResult RunAccessLogCommand(AccessLogArguments arguments, PluginContext& context) {
+  if (arguments.ns.empty()) arguments.ns = context.flags().ns;
+  std::string held;
+  const auto write = [&](const std::string& text) {
+    if (!context.flags().converts_to_yaml) return std::fputs(text.c_str(), stdout) != EOF;
+    held += text;
+    return true;
+  };
+  CommandResult result =
+      RunAccessLog(arguments, {.read_stdin = ReadStdin, .write = write, .now = context.clock().Now()});
+  result.output.insert(0, held);
+  return result;
 }
 
-int RunAccessLogCommand(AccessLogArguments arguments, const GlobalFlags& flags) {
-  if (arguments.ns.empty()) arguments.ns = flags.ns;
-  const auto write = [](const std::string& text) { return std::fputs(text.c_str(), stdout) != EOF; };
-  return Print(RunAccessLog(arguments, {.read_stdin = ReadStdin, .write = write, .now = SystemClock().Now()}));
+CommandResult RunLedgerCommand(const LedgerArguments& arguments, PluginContext& /*context*/) {
+  return VerifyLedger(arguments, ReadStdin);
 }
 
-int RunReportCommand(ReportArguments arguments, const CollectArguments& collect, const GlobalFlags& flags) {
-  if (arguments.ns.empty()) arguments.ns = flags.ns;
+void AddReportAndEvidenceCommand(CLI::App& app, ReportAndEvidenceArguments& arguments) {
+  AddCollectOptions(*AddReportCommand(app, arguments.report), arguments.collect);
+}
+
+CommandResult RunReportCommand(const ReportAndEvidenceArguments& both, PluginContext& context) {
+  ReportArguments arguments = both.report;
+  const CollectArguments& collect = both.collect;
+  if (arguments.ns.empty()) arguments.ns = context.flags().ns;
   std::optional<crypto::PrivateKey> index_key;
   if (!collect.key.empty()) {
     auto key = SigningKey(collect.key, collect.passphrase_file, [] { return AskSecret("Passphrase of the key: "); });
-    if (!key) return Complain(key.error());
+    if (!key) return Unusable(key.error());
     index_key = *std::move(key);
   }
-  Cluster cluster;
+  Cluster& cluster = context.cluster();
   ReportDeps deps;
   deps.facts = [&]() -> Result<checks::Facts> {
-    if (auto connected = cluster.Connect(flags.kubeconfig, flags.context); !connected)
-      return Fail(std::move(connected.error()));
+    if (const auto api = context.Connect(); !api) return Fail(api.error());
     return arguments.ns.empty() ? ReadReportFacts(cluster.api()) : ReadTenantFacts(cluster.api(), arguments.ns);
   };
   deps.rules = RuleTextsIn;
   deps.write = WriteFile;
   deps.tool_version = "kubectl-rempart " + VersionText();
-  deps.now = SystemClock().Now();
+  deps.now = context.clock().Now();
   deps.check_folder = CheckEvidenceTarget;
   deps.collect = [&](const std::string& folder, std::string_view page) {
-    SystemClock clock;
+    Clock& clock = context.clock();
     return CollectEvidence({folder, collect.service, page, deps.tool_version, index_key}, {cluster.api(), clock});
   };
-  return Print(Report(arguments, deps));
+  return Report(arguments, deps);
 }
 
 }  // namespace rempart::plugin

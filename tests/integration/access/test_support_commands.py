@@ -166,6 +166,17 @@ def test_look_level_cannot_exec(tenant: Tenant) -> None:
     assert_denied(tenant.exec_as(tenant.grant("look").api), "cannot create")
 
 
+def test_dry_runs_change_nothing(api: Api, tenant: Tenant) -> None:
+    assert "Would request Look access" in tenant.support("sam", "request t42 --reason crash --level look --for 1h --dry-run")
+    assert not api.items("SupportAccess", tenant.namespace)
+    tenant.request()
+    assert "nothing was changed" in tenant.support("alice", "approve t42 --yes --dry-run")
+    assert not tenant.grant_objects()
+    tenant.support("alice", "approve t42 --yes")
+    assert "Would revoke" in tenant.support("alice", "revoke t42 --restart-pods --dry-run")
+    assert tenant.listed()["state"] == "Active"
+
+
 def test_revocation_is_final(api: Api, tenant: Tenant) -> None:
     support = tenant.grant()
     assert tenant.grant_objects()

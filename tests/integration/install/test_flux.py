@@ -100,6 +100,9 @@ def test_sync_keeps_disabled_and_retired_key_versions(cluster: Cluster, git: Git
     key["spec"]["minVersion"] = 3
     git.commit(region(), key)
     git.sync()
+    before = cluster.api.get("TenantKey", "payments", "acme")["metadata"]["annotations"]
+    assert "(dry run) rotated" in cluster.rempart("key", "rotate", "payments", "-n", "acme", "--dry-run=server").stdout
+    assert cluster.api.get("TenantKey", "payments", "acme")["metadata"]["annotations"] == before
     cluster.rempart("key", "rotate", "payments", "-n", "acme")
     assert "spec.minVersion: 4" in cluster.rempart("key", "retire", "payments", "--below", 4, "-n", "acme", status=1).output
     cluster.rempart("key", "disable", "payments", "--version", 3, "-n", "acme", status=2)

@@ -67,6 +67,8 @@ def test_restore_can_be_undone_and_replaced_tokens_moved_away(site: Installation
     site.admin("key", "backup", "--out", backup)
     output = site.service.use("payments")
     site.lose_volume()
+    assert "Would restore" in site.admin("key", "restore", backup, "--dry-run").stdout
+    assert not ledger.records(site.service.state, event="restore")
     site.restore(backup)
     assert "so add --force: acme/payments version 1" in site.admin("key", "restore", "--undo", status=2).stderr
     site.restore("--undo", "--force")
@@ -75,6 +77,8 @@ def test_restore_can_be_undone_and_replaced_tokens_moved_away(site: Installation
     site.log_in()
     site.service.assert_valid(output)
 
+    assert "Would move" in site.admin("key", "backup", "--replaced", "--out", work, "--dry-run").stdout
+    assert list(site.service.state.glob("*.backup"))
     site.admin("key", "backup", "--replaced", "--out", work)
     assert not list(site.service.state.glob("*.backup"))
     assert {site.admin("key", "backup", "--verify", file, status=None).status for file in work.glob("replaced-token-*")} == {0, 1}

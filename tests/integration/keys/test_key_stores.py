@@ -69,6 +69,7 @@ def test_former_store_that_fails_costs_only_its_own_keys(api: Api, site: Install
         service.call("transit/decrypt/payments", {"ciphertext": old.text})
     service.assert_valid(service.use("payments"))
     assert 'rempart_keys_at_risk{cause="hsm"} 1' in service.metrics()
+    assert "softhsm is unavailable" in site.admin("key", "remove-store", "softhsm", "--force", "--dry-run", status=1).stdout
     assert "possibly any key" in site.admin("key", "remove-store", "softhsm", status=2).stderr
     service.hsm.pin_file.write_text(pin)
     api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="Active")

@@ -44,6 +44,16 @@ class KeyDestroy : public DestructionCluster {
   std::string RequestId() { return key["spec"]["destroy"]["request"]; }
 };
 
+TEST_F(KeyDestroy, ADryRunWritesNothing) {
+  EXPECT_THAT(Destroy("--yes --dry-run").output, AllOf(HasSubstr("42 uses"), HasSubstr("nothing was changed")));
+  EXPECT_EQ(writes, 0);
+  Requested();
+  const int before = writes;
+  EXPECT_THAT(Destroy("--approve --yes --dry-run=client").output, HasSubstr("nothing was changed"));
+  EXPECT_THAT(Destroy("--cancel --dry-run=server").output, HasSubstr("Would cancel"));
+  EXPECT_EQ(writes, before);
+}
+
 TEST_F(KeyDestroy, ShowsWhatIsLostAndWhoMustApprove) {
   typed = "payments";
   ServiceReports("Requested");

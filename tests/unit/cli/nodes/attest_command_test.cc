@@ -91,7 +91,7 @@ TEST_F(KeygenTest, TheTwoHalvesBelongTogetherAndOnlyThePublicOneIsPrinted) {
 TEST_F(KeygenTest, AFileThatIsThereStays) {
   dir.Write("key.pem", "mine");
   const CommandResult refused = Run();
-  EXPECT_EQ(refused.exit_code, 1);
+  EXPECT_EQ(refused.exit_code, 2);
   EXPECT_THAT(refused.error, HasSubstr("a key is never overwritten"));
   EXPECT_THAT(refused.output, IsEmpty());
   EXPECT_EQ(Content(arguments.out), "mine");
@@ -297,7 +297,7 @@ TEST_F(AttestTest, AnEncryptedKey) {
   EXPECT_EQ(Run().exit_code, 0);
   arguments.passphrase_file = dir.Write("wrong", "other\n");
   const CommandResult refused = Run();
-  EXPECT_EQ(refused.exit_code, 1);
+  EXPECT_EQ(refused.exit_code, 2);
   EXPECT_THAT(refused.error, HasSubstr("wrong passphrase"));
   EXPECT_THAT(refused.error, Not(HasSubstr("other")));
 }

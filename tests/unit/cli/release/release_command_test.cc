@@ -2,7 +2,9 @@
 
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "operator/airlock/release/approval.h"
 #include "operator/cli/release/restore_plan.h"
@@ -136,6 +138,31 @@ TEST_F(ReleaseCommandTest, ARestoreRefusesAMissingOrChangedRelease) {
   subject_.release.images[0].digest = "sha256:bb";
   EXPECT_THAT(PlanRestore(arguments_, history, {subject_.release}).error().message,
               HasSubstr("differs from the one in the history"));
+}
+
+TEST_F(ReleaseCommandTest, ARestoreDoesNotDependOnTheOrderOfTheHistory) {
+  arguments_.airlock = "vendor";
+  airlock::History history = {{.release = "web-2.4.1",
+                               .version = "2.4.1",
+                               .state = airlock::State::kRolledOut,
+                               .images = airlock::ImageNames(subject_.release)}};
+  for (const auto& [state, since] :
+       {std::pair(airlock::State::kRolledOut, kNow - 1h), std::pair(airlock::State::kRolledOut, kNow),
+        std::pair(airlock::State::kAborted, kNow)})
+    history.push_back({.release = "web-2.5.0", .version = "2.5.0", .state = state, .since = since});
+  for (std::size_t i = 0; i < history.size(); ++i) {
+    std::ranges::rotate(history, history.begin() + 1);
+    const auto plan = PlanRestore(arguments_, history, {subject_.release});
+    ASSERT_TRUE(plan) << plan.error().message;
+    EXPECT_FALSE(plan->releases.at(1).proven);
+  }
+}
+
+TEST_F(ReleaseCommandTest, ADryRunWritesNothing) {
+  arguments_.dry_run = true;
+  for (const char* action : {"pause", "resume", "abort"})
+    EXPECT_THAT(Run(action).output, HasSubstr("(dry run) web-2.4.1 is"));
+  EXPECT_TRUE(written_.is_null());
 }
 
 TEST_F(ReleaseCommandTest, AStrangersKeyIsRefusedBeforeItSigns) {

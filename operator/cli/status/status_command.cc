@@ -6,13 +6,15 @@
 #include <optional>
 #include <utility>
 
+#include "operator/cli/common/flags.h"
 #include "operator/cli/status/status.h"
+#include "operator/cli/status/status_summary.h"
 #include "src/base/json_members.h"
 
 namespace rempart::cli {
 
 CLI::App* AddStatusCommand(CLI::App& app, StatusArguments& arguments) {
-  auto* status = app.add_subcommand("status", "Show each region's nodes, enforcement mode and violations");
+  auto* status = app.add_subcommand("status", "Show whether each region keeps its promises, and what needs attention");
   status->footer(
       "Exit status: 0 if every region is Ready and audited, and each configured part of Rempart works; 1 if not, if\n"
       "that is unknown, or if there is no region; 2 on an error. Violations do not change it.\n"
@@ -21,9 +23,8 @@ CLI::App* AddStatusCommand(CLI::App& app, StatusArguments& arguments) {
       "  kubectl rempart status france -o json\n"
       "  kubectl rempart status --watch");
   status->add_option("REGION", arguments.region, "The SovereignRegion; default: all");
-  status->add_option("-o,--output", arguments.format, "table, json or yaml")
-      ->capture_default_str()
-      ->check(CLI::IsMember({"table", "json", "yaml"}));
+  AddOutputFlag(*status, arguments.format, {"table", "json", "yaml"});
+  status->add_flag("--all", arguments.all, "Show nodes, rules, every check, and what the checks leave out");
   status->add_flag("-w,--watch", arguments.watch, "Keep running, and print the status again when it changes");
   status
       ->add_option("--secrets-timeout", arguments.secrets_timeout_seconds,
@@ -50,6 +51,13 @@ RegionVerdicts EvaluateRegions(const std::vector<Json>& regions, const checks::S
   return all;
 }
 
+std::string SummarizeRegions(const std::vector<RegionStatus>& regions, const RegionVerdicts& verdicts,
+                             const Page& page) {
+  std::string text;
+  for (const RegionStatus& region : regions) text += StatusSummary(region, verdicts.at(region.name), page) + "\n";
+  return text;
+}
+
 CommandResult RenderStatus(const StatusArguments& arguments, const StatusDeps& deps, bool with_ages) {
   const auto objects = deps.regions(arguments.region);
   if (!objects) return Unusable(objects.error().message);
@@ -61,7 +69,11 @@ CommandResult RenderStatus(const StatusArguments& arguments, const StatusDeps& d
   const checks::SecretsEncryption secrets = deps.secrets();
   const RegionVerdicts verdicts = EvaluateRegions(objects->items, secrets, deps);
   CommandResult result;
-  if (arguments.format == "table" || !with_ages) {  // JSON has the times of the facts
+  if (arguments.format == "table" && !arguments.all) {
+    result.output = SummarizeRegions(regions, verdicts, deps.page);
+    if (arguments.secrets_timeout_seconds > 0) result.output += SecretsSummary(secrets, deps.page);
+    if (!regions.empty()) result.output += "Add --all for every check, and for what the checks leave out.\n";
+  } else if (arguments.format == "table" || !with_ages) {  // JSON has the times of the facts
     result.output = StatusTable(regions, deps.page, with_ages ? deps.now : WallTime(), verdicts);
     if (arguments.secrets_timeout_seconds > 0)
       result.output += (regions.empty() ? "" : "\n") + SecretsTable(secrets, deps.page);

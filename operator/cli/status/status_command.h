@@ -25,6 +25,7 @@ struct StatusArguments {
   std::string format = "table";
   bool watch = false;
   int secrets_timeout_seconds = 2;  // 0: do not check
+  bool all = false;
 };
 CLI::App* AddStatusCommand(CLI::App& app, StatusArguments& arguments);
 

@@ -12,7 +12,9 @@ namespace rempart::cli::status_command_test {
 namespace {
 
 using namespace checks::sound_cluster;
+using ::testing::AllOf;
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 Json Region(const std::string& name, const char* ready) {
   Json region = SoundCluster().regions.front();
@@ -85,6 +87,45 @@ TEST(StatusCommand, TheStatusOfADeadOperatorIsNoSuccess) {
   EXPECT_EQ(Json::parse(ShowStatus({.format = "json"}, deps).output)["regions"][0]["isReady"], false);
 }
 
+std::size_t CountOf(std::string_view word, const std::string& text) {
+  std::size_t count = 0;
+  for (auto at = text.find(word); at != std::string::npos; at = text.find(word, at + 1)) ++count;
+  return count;
+}
+
+TEST(StatusCommand, AHealthyRegionBeginsWithItsPromisesAndIsShort) {
+  StatusDeps deps = DepsOf(SoundCluster().regions);
+  deps.facts = [](const std::string&) { return SoundCluster(); };
+  const std::string text = ShowStatus({}, deps).output;
+  EXPECT_THAT(text, testing::StartsWith("Region france (FR), Enforce mode: Ready\n"
+                                        "  Data residency  holds. Tenants' pods run in the region.\n"
+                                        "  Local keys      holds. Tenants' keys are in the region's HSM.\n"
+                                        "  Staged updates  holds. Tenants run only released images.\n"));
+  EXPECT_LE(CountOf("\n", text), 15U) << text;
+  EXPECT_EQ(CountOf("Needs attention", text) + CountOf("\x1b", text), 0U) << text;
+  EXPECT_THAT(ShowStatus({.all = true}, deps).output, HasSubstr("hold: operator, region"));
+  deps.page.color = true;
+  EXPECT_THAT(ShowStatus({}, deps).output, HasSubstr(Painted(Ink::kGood, "holds", true)));
+}
+
+TEST(StatusCommand, OneCauseIsNamedOnceWithItsNextCommand) {
+  const auto expect = [](const StatusDeps& deps, const std::string& cause, const std::string& command) {
+    const std::string text = ShowStatus({}, deps).output;
+    EXPECT_THAT(text, AllOf(HasSubstr(cause), HasSubstr("next: " + command), Not(HasSubstr("residency  holds"))));
+    EXPECT_EQ(CountOf("next: ", text), 1U) << text;
+  };
+  StatusDeps silent = DepsOf({Region("a", "True")});
+  silent.now += std::chrono::minutes(2);
+  expect(silent, "VIOLATED: operator", "kubectl get pods");
+  expect(DepsOf({Region("a", "False")}), "VIOLATED: region", "kubectl describe sovereignregion a");
+  Json mislabelled = Region("a", "True");
+  mislabelled["status"]["namespaces"]["mislabelled"] = Json::parse(R"([{"name": "shop", "region": "frnace"}])");
+  expect(DepsOf({mislabelled}), "rempart.dev/region=frnace", "kubectl get namespaces");
+  Json audit = Region("a", "True");
+  audit["spec"]["enforcement"] = "Audit";
+  expect(DepsOf({audit}), "Audit mode denies nothing", "kubectl rempart enforce a");
+}
+
 TEST(StatusCommand, PrintsByName) {
   const auto deps = DepsOf({Region("b", "True"), Region("a", "True")});
   const std::string table = ShowStatus({}, deps).output;
@@ -100,7 +141,7 @@ TEST(StatusCommand, ShowsTheEncryptionOfSecretsWithoutChangingTheExitCode) {
     return checks::SecretsEncryption{.reason = checks::SecretsEncryption::Reason::kOtherProvider,
                                      .written_with = {"aescbc:v1"}};
   };
-  const CommandResult table = ShowStatus({}, deps);
+  const CommandResult table = ShowStatus({.all = true}, deps);
   EXPECT_EQ(table.exit_code, 0);
   EXPECT_THAT(table.output, HasSubstr("\n\nSecrets in etcd: Not encrypted by Rempart\n"
                                       "  reason        The API server writes Secrets with aescbc:v1.\n"

@@ -1,0 +1,139 @@
+#include "operator/cli/status/status_summary.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "operator/checks/facts/encryption_text.h"
+
+namespace rempart::cli {
+namespace {
+
+using checks::CheckResult;
+using checks::CheckVerdict;
+
+constexpr std::size_t kSummaryIndent = 18;
+constexpr std::size_t kMinSummaryWidth = 40;
+
+std::string SummaryLine(std::string_view label, std::string_view text, const Page& page) {
+  return Wrapped(fmt::format("  {:<{}}", label, kSummaryIndent - 2), text, kSummaryIndent,
+                 std::max(page.width, kMinSummaryWidth));
+}
+
+std::string SummaryHeading(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
+  std::string state = region.IsReady() ? Painted(Ink::kGood, "Ready", page.color)  //
+                                       : Painted(Ink::kBad, "not Ready", page.color);
+  if (!checks::VerdictOf(verdicts, "operator").holds() && region.there)
+    state = Painted(Ink::kBad, "unknown", page.color) + ", because its status is stale";
+  if (!region.paused_until.empty()) state = Painted(Ink::kBad, "PAUSED", page.color);
+  if (region.deleting) state += ", being deleted";
+  const std::string country = region.country.empty() ? "" : " (" + region.country + ")";
+  return fmt::format("Region {}{}, {} mode: {}\n", region.name, country, region.enforcement, state);
+}
+
+std::string PromiseLine(std::string_view title, std::string_view id, const checks::Verdicts& verdicts,
+                        const Page& page) {
+  const auto& [check, verdict] = *std::ranges::find(verdicts, id, [](const auto& one) { return one.check->id; });
+  std::string text = "not configured. " + verdict.message();
+  if (verdict.holds()) text = fmt::format("{}. {}", Painted(Ink::kGood, "holds", page.color), check->claim);
+  if (verdict.result() == CheckResult::kViolated) text = Painted(Ink::kBad, "VIOLATED", page.color);
+  if (verdict.result() == CheckResult::kUnknown) text = Painted(Ink::kStrong, "unknown", page.color);
+  return SummaryLine(title, text, page);
+}
+
+std::string NextCommand(const CheckVerdict& cause, const RegionStatus& region) {
+  const auto is = [&](std::initializer_list<std::string_view> ids) {
+    return std::ranges::count(ids, cause.check->id) > 0;
+  };
+  if (cause.verdict.unreadable()) return "kubectl auth can-i --list";
+  if (is({"region"}) && !region.paused_until.empty()) return "kubectl rempart resume " + region.name;
+  if (is({"region"}) && region.held_nodes > 0) return "kubectl rempart confirm-loss " + region.name + " --dry-run";
+  if (is({"region", "admission-policies"})) return "kubectl describe sovereignregion " + region.name;
+  if (is({"namespaces"})) return "kubectl get namespaces -L rempart.dev/region";
+  if (is({"operator", "key-service", "key-service-risks", "receiver", "evaluator", "own-pods"}))
+    return "kubectl get pods -o wide -n " +
+           (region.operator_namespace.empty() ? "rempart-system" : region.operator_namespace);
+  if (is({"audit", "rules", "placement"})) return "kubectl rempart enforce " + region.name + " --dry-run";
+  if (is({"local-keys", "key-protection", "key-erasure"})) return "kubectl rempart key list -A";
+  if (is({"staged-updates", "waves"})) return "kubectl describe airlocks";
+  if (is({"tenant-isolation", "support-consent", "local-identity"})) return "kubectl rempart access review -A";
+  return "kubectl rempart status " + region.name + " --all";
+}
+
+// Violations first. Checks with the same message have the same cause.
+std::vector<const CheckVerdict*> FindCauses(const checks::Verdicts& verdicts) {
+  // Almost every check is unknown without these two.
+  const CheckVerdict* root = nullptr;
+  for (const CheckVerdict& one : verdicts)
+    if (root == nullptr && (one.check->id == "operator" || one.check->id == "region") && one.verdict.needs_attention())
+      root = &one;
+  std::vector<const CheckVerdict*> causes;
+  std::set<std::string_view> messages;
+  for (const CheckResult result : {CheckResult::kViolated, CheckResult::kUnknown}) {
+    for (const CheckVerdict& one : verdicts) {
+      // A managed cluster hides its control plane for good.
+      const bool hidden = result == CheckResult::kUnknown &&
+                          ((root != nullptr && root != &one) || one.check->kind == checks::Check::Kind::kControlPlane);
+      if (one.verdict.result() == result && !hidden && messages.insert(one.verdict.message()).second)
+        causes.push_back(&one);
+    }
+  }
+  return causes;
+}
+
+std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
+  std::string text;
+  const auto add = [&](const std::string& what, const std::string& command) {
+    text += Wrapped("  ", what, 4, std::max(page.width, kMinSummaryWidth)) + "    next: " + command + "\n";
+  };
+  for (const CheckVerdict* cause : FindCauses(verdicts)) {
+    const bool violated = cause->verdict.result() == CheckResult::kViolated;
+    std::string what = fmt::format(
+        "{} {}. {}", Painted(violated ? Ink::kBad : Ink::kStrong, violated ? "VIOLATED:" : "unknown:", page.color),
+        cause->check->id, cause->verdict.message());
+    if (cause->check->id == "namespaces")
+      for (const auto& [name, label] : region.mislabelled)
+        what += fmt::format(" {} has the label rempart.dev/region={}.", name, label);
+    add(what, NextCommand(*cause, region));
+  }
+  if (region.there && region.enforcement != "Enforce")
+    add(region.enforcement + " mode denies nothing.", "kubectl rempart enforce " + region.name);
+  return text.empty() ? "" : "\nNeeds attention:\n" + text;
+}
+
+std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
+  const auto count = [](const auto& n) { return n ? std::to_string(*n) : std::string("?"); };
+  std::string text = SummaryLine(
+      "nodes", fmt::format("{} qualified, {} outside", count(region.qualified), count(region.outside)), page);
+  text += SummaryLine("namespaces",
+                      fmt::format("{} governed, {} in no region", count(region.governed), count(region.in_no_region)),
+                      page);
+  const std::string audit = fmt::format("{} violations in {} objects", count(region.violations), count(region.audited));
+  text += SummaryLine("audit", region.IsAudited() ? audit : "incomplete, or not audited yet", page);
+  for (const std::string& sentence : checks::VerdictOf(verdicts, "key-service").left_out())
+    text += SummaryLine("note", sentence, page);
+  return text;
+}
+
+}  // namespace
+
+std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
+  return SummaryHeading(region, verdicts, page) + PromiseLine("Data residency", "placement", verdicts, page) +
+         PromiseLine("Local keys", "local-keys", verdicts, page) +
+         PromiseLine("Staged updates", "staged-updates", verdicts, page) + AttentionLines(region, verdicts, page) +
+         (region.there ? "\n" + ScopeLines(region, verdicts, page) : "");
+}
+
+std::string SecretsSummary(const checks::SecretsEncryption& secrets, const Page& page) {
+  using State = checks::SecretsEncryption::State;
+  if (secrets.state() == State::kUnhealthy || secrets.state() == State::kNewSecretsOnly ||
+      secrets.reason == checks::SecretsEncryption::Reason::kReadFailed)
+    return SecretsTable(secrets, page);
+  return "Secrets in etcd: " + DescribeEncryption(secrets, api::Language::kEnglish).summary + "\n";
+}
+
+}  // namespace rempart::cli

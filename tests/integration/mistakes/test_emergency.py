@@ -249,7 +249,7 @@ def test_preview_knows_that_client_side_apply_resets_the_mode(live: LiveRegion, 
     cleanup.callback(live.cluster.kubectl, "delete", "sovereignregion", "spain", "--ignore-not-found")
     live.cluster.kubectl("apply", "-f", "-", stdin=without)
     live.cluster.kubectl("patch", "sovereignregion", "spain", "--type=merge", "-p", '{"spec": {"enforcement": "Enforce"}}')
-    assert "would stop enforcing" not in live.cluster.rempart(*preview, stdin=without).stdout
+    assert "would stop enforcing" not in live.cluster.rempart(*preview, stdin=without, status=1).stdout  # 1: it has no node
     live.cluster.kubectl("apply", "-f", "-", stdin=enforcing)
     assert "would stop enforcing" in live.cluster.rempart(*preview, stdin=without, status=1).stdout
 

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -50,16 +51,33 @@ Result<keys::LedgerHead> AnchoredEnd(const std::string& state_dir, keys::AnchorS
   return head;
 }
 
-// Moves the anchor into `token` if that has none. Returns the former keys whose checkpoints may follow the anchor, as
-// after a move that was rolled back and repeated.
+// A change of root copies the former root's anchor and ledger key. The copy is outdated if the service had left that
+// root for the store of `successor`, which the root's ledger key has then endorsed. Without that proof, a ledger that
+// was truncated to an older store's anchor would be accepted.
+bool IsOutdatedCopy(const keys::Anchor& anchor, const crypto::PublicKey& own, const crypto::PublicKey& successor,
+                    const std::vector<keys::FormerStore>& former, const std::string& state_dir,
+                    const std::string& region, int replica) {
+  const auto endorsed = keys::WithEndorsedKeys({&own, 1}, keys::ReadEndorsements(state_dir));
+  if (successor.id() == own.id() || std::ranges::count(endorsed, successor.id(), &crypto::PublicKey::id) == 0)
+    return false;
+  return std::ranges::any_of(former, [&](const keys::FormerStore& store) {
+    if (!store.token) return false;
+    const auto theirs = keys::HsmAnchor(**store.token, region, replica).Load().value_or(std::nullopt);
+    return theirs && keys::ToText(theirs->head) == keys::ToText(anchor.head);
+  });
+}
+
+// Moves the anchor into `token` if that has none of its own. Returns the former keys whose checkpoints may follow the
+// anchor, as after a move that was rolled back and repeated.
 Result<std::vector<crypto::PublicKey>> TakeOverLedger(const std::vector<keys::FormerStore>& former,
-                                                      pkcs11::Token& token, keys::AnchorStore& anchor,
-                                                      const std::string& state_dir, const std::string& region,
-                                                      int replica) {
+                                                      pkcs11::Token& token, const crypto::PublicKey& own,
+                                                      keys::AnchorStore& anchor, const std::string& state_dir,
+                                                      const std::string& region, int replica) {
   const std::string label = keys::LedgerKeyLabel(region, replica);
-  const auto saved = anchor.Load();
-  if (!saved) return Fail(saved.error());
-  bool anchored = saved->has_value();
+  const auto loaded = anchor.Load();
+  if (!loaded) return Fail(loaded.error());
+  const std::optional<keys::Anchor>& saved = *loaded;
+  bool taken_over = false;
   std::vector<crypto::PublicKey> trusted;
   Status complete;
   for (const keys::FormerStore& store : former) {
@@ -73,14 +91,14 @@ Result<std::vector<crypto::PublicKey>> TakeOverLedger(const std::vector<keys::Fo
     trusted.push_back(*key);
     if (Status endorsed = EndorseLedgerKeyOf(token, **store.token, label, state_dir); !endorsed)
       return Fail(endorsed.error());
-    if (anchored) continue;
+    if (taken_over || (saved && !IsOutdatedCopy(*saved, own, *key, former, state_dir, region, replica))) continue;
     keys::HsmAnchor theirs(**store.token, region, replica);
     const auto end = AnchoredEnd(state_dir, theirs, *key);
     if (!end && end.error().reason == keys::kLedgerRefused) continue;
     if (Status moved = end ? anchor.Save({*end}) : Fail(end.error()); !moved) return Fail(moved.error());
-    anchored = true;
+    taken_over = true;
   }
-  if (anchored) return trusted;
+  if (saved || taken_over) return trusted;
   if (!complete) return Fail(complete.error());
   return {};
 }
@@ -175,7 +193,7 @@ Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags
   options.sign = [&token, label](std::string_view text) { return token.Sign(label, crypto::Sha256(text)); };
   options.key_id = key->id();
   options.anchor = std::make_shared<keys::HsmAnchor>(token, region, replica);
-  auto trusted = TakeOverLedger(former, token, *options.anchor, state_dir, region, replica);
+  auto trusted = TakeOverLedger(former, token, *key, *options.anchor, state_dir, region, replica);
   if (!trusted) return Fail(std::move(trusted).error());
   trusted->push_back(*key);
   options.verify = CheckpointVerifier(*std::move(trusted));

@@ -25,7 +25,8 @@ from lib.process import run
 from lib.tenant_keys import AES, ECDSA, configure_keys, wait_for_key
 from lib.wait import wait_until
 
-FIRST, LAST = map(int, os.environ.get("KEY_MODEL_SEEDS", "1-3").split("-"))
+FIRST, LAST = map(int, os.environ.get("KEY_MODEL_SEEDS", "1-2").split("-"))
+ROOT_AFTER_HSM_AND_LOST_VOLUME = 143  # the first root's anchor is outdated when the second root copies it
 NAMES = {"orders": AES, "seals": ECDSA}
 STEPS = 14
 
@@ -190,7 +191,7 @@ class Model:
                 assert self.service.call(f"transit/{verb}/{output.key}", body)["data"].get("valid") is False
 
 
-@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+@pytest.mark.parametrize("seed", sorted({*range(FIRST, LAST + 1), ROOT_AFTER_HSM_AND_LOST_VOLUME}))
 def test_what_was_encrypted_stays_readable(site: Installation, work: Path, cleanup: ExitStack, seed: int) -> None:
     grant_roles(site.api)
     rng = random.Random(seed)

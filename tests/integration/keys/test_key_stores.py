@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import signal
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,7 @@ from key_installation import Installation
 
 from lib import ledger
 from lib.api import VERSION, Api, field
+from lib.cloud_kms import ScalewayKms
 from lib.cluster import Cluster
 from lib.key_client import RETRIABLE, KeyServiceError, TemporaryError, b64
 from lib.key_consents import Key, grant_roles
@@ -138,6 +140,21 @@ def test_move_does_not_adopt_a_truncated_ledger(site: Installation) -> None:
     last.write_bytes(b"".join(last.read_bytes().splitlines(keepends=True)[:-2]))
     move(site, wait=False)
     wait_until("the refusal", lambda: "--new-ledger" in site.service.problem())
+
+
+def test_new_root_does_not_go_back_to_the_anchor_of_an_older_store(site: Installation, cleanup: ExitStack) -> None:
+    service, kms = site.service, cleanup.enter_context(ScalewayKms())
+    first, second = (kms.root_uri(kms.create_key()) for _ in range(2))
+    service.stop()
+    older = Path(shutil.copytree(service.state / "ledger", service.state / "older"))
+    service.flags |= {"--hsm-module": [], "--root": first, "--former-pin-file": service.hsm.pin_file}
+    service.start()
+    service.stop()
+    shutil.rmtree(service.state / "ledger")
+    older.rename(service.state / "ledger")
+    service.flags |= {"--root": second, "--former-root": first}
+    service.start(wait=False)
+    wait_until("the refusal", lambda: "--new-ledger" in service.problem())
 
 
 @pytest.mark.parametrize("new_key", [False, True])

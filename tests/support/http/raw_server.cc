@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <array>
 #include <chrono>
 #include <memory>
 #include <stdexcept>
@@ -139,8 +140,8 @@ void Connection::Reset() {
 void Connection::CloseNotify() { SSL_shutdown(ssl_); }
 
 bool Connection::AwaitClosed() {
-  char byte = 0;
-  return pending_.empty() && ReadSome(&byte, 1) <= 0;
+  std::array<char, 4096> bytes{};  // callers drain megabytes with it
+  return pending_.empty() && ReadSome(bytes.data(), bytes.size()) <= 0;
 }
 
 void Connection::ShrinkSendBuffer() {

@@ -27,7 +27,7 @@ def test_signed_figures_reach_the_reports(work: Path) -> None:
         second = (*attest, work / "auditor", "--add-signature")
         figures = ("--pue", "1.25", "--renewable-percent", "80", "--reporting-year", "2025")
         assert "--reporting-year" in cluster.rempart(*first, "--pue", "1.25", status=2).stderr
-        assert "pue must be from 1 to 10" in cluster.rempart(*first, "--pue", "0.5", "--reporting-year", "2025", status=1).stderr
+        assert "pue must be from 1 to 10" in cluster.rempart(*first, "--pue", "0.5", "--reporting-year", "2025", status=2).stderr
 
         with cluster.start_operator(as_chart=True):
             cluster.rempart(*first, *figures)

@@ -77,7 +77,8 @@ Status WorkerPool::Do(const std::shared_ptr<Call>& call) {
   {
     const Lock lock(mutex_);
     if (stopping_) return Fail(Error::Cancelled("the HSM connection is closing"));
-    if (state_ == State::kRefused || (state_ == State::kUnavailable && start < next_try_)) return Fail(why_);
+    // Not `start`: a login that was lost since then would look like a backoff.
+    if (state_ == State::kRefused || (state_ == State::kUnavailable && clock_.Mono() < next_try_)) return Fail(why_);
     // Fail at once if the module has been blocked for longer than the deadline.
     if (!CanWork() && start - moved_ > options_.deadline) return Fail(Hanging(options_.deadline));
     waiting_.push_back(call);

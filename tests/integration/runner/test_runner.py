@@ -64,7 +64,7 @@ def test_default_run_has_every_feature_folder(checkout: Checkout) -> None:
 
 def test_suite_dropped_for_time_fails_the_default_run_only(checkout: Checkout) -> None:
     checkout.expect(1, r"failed: cluster: not run: .*raise TEST_MINUTES.*\n0 passed", TEST_MINUTES="0")
-    checkout.expect(0, r"\n1 passed, 0 failed, 0 skipped$", "demo", TEST_MINUTES="0")
+    checkout.expect(0, r"\n2 passed, 0 failed, 0 skipped$", "demo", TEST_MINUTES="0")
     checkout.expect(1, "TEST_MINUTES .* whole number", TEST_MINUTES="1h")
 
 

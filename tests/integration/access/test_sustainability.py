@@ -33,7 +33,7 @@ def test_signed_figures_reach_the_reports(work: Path) -> None:
             cluster.rempart(*first, *figures)
             api.wait_for_condition("NodeAttestation", "fr-par-1-a", "Valid", reason="ThresholdNotMet")
             assert "Sustainable hosting" not in cluster.rempart("report", "--html", "-").stdout
-            assert "says \"PUE 1.25, 80% renewable energy, in 2025\"" in cluster.rempart(*second, status=1).stderr
+            assert "says \"PUE 1.25, 80% renewable energy, in 2025\"" in cluster.rempart(*second, status=2).stderr
             cluster.rempart(*second, *figures)
             wait_until("the figures", lambda: ROW in cluster.rempart("report", "--html", "-").stdout)
             assert ROW in cluster.rempart("report", "-n", "acme", "--html", "-").stdout

@@ -8,14 +8,14 @@
 
 #include "operator/checks/facts/encryption_text.h"
 #include "operator/cli/status/status.h"
+#include "operator/cli/status/status_text.h"
 #include "src/manifest/write_yaml.h"
 
 namespace rempart::cli {
 namespace {
 
 constexpr std::size_t kLabelColumns = 16;  // columns before what a line says
-constexpr std::size_t kNarrowest = 40;
-constexpr std::size_t kNamed = 10;  // names and zones in a line
+constexpr std::size_t kNamed = 10;         // names and zones in a line
 
 // "a, b, c and 4 more", of `total`.
 std::string FirstNames(const std::vector<std::string>& names, std::uint64_t total) {
@@ -52,8 +52,6 @@ class Lines {
   const bool color_;
   std::string text_;
 };
-
-std::string Number(const std::optional<std::uint64_t>& n) { return n ? fmt::format("{}", *n) : "?"; }
 
 // "40 s ago", "3 min ago"; "" for a time that cannot be read, or lies ahead.
 std::string Ago(const std::string& time, WallTime now) {

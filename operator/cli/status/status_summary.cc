@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "operator/checks/facts/encryption_text.h"
+#include "operator/cli/status/status_text.h"
 
 namespace rempart::cli {
 namespace {
@@ -17,11 +18,10 @@ using checks::CheckResult;
 using checks::CheckVerdict;
 
 constexpr std::size_t kSummaryIndent = 18;
-constexpr std::size_t kMinSummaryWidth = 40;
 
 std::string SummaryLine(std::string_view label, std::string_view text, const Page& page) {
   return Wrapped(fmt::format("  {:<{}}", label, kSummaryIndent - 2), text, kSummaryIndent,
-                 std::max(page.width, kMinSummaryWidth));
+                 std::max(page.width, kNarrowest));
 }
 
 std::string SummaryHeading(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
@@ -88,7 +88,7 @@ std::vector<const CheckVerdict*> FindCauses(const checks::Verdicts& verdicts) {
 std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
   std::string text;
   const auto add = [&](const std::string& what, const std::string& command) {
-    text += Wrapped("  ", what, 4, std::max(page.width, kMinSummaryWidth)) + "    next: " + command + "\n";
+    text += Wrapped("  ", what, 4, std::max(page.width, kNarrowest)) + "    next: " + command + "\n";
   };
   for (const CheckVerdict* cause : FindCauses(verdicts)) {
     const bool violated = cause->verdict.result() == CheckResult::kViolated;
@@ -106,13 +106,13 @@ std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& v
 }
 
 std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
-  const auto count = [](const auto& n) { return n ? std::to_string(*n) : std::string("?"); };
   std::string text = SummaryLine(
-      "nodes", fmt::format("{} qualified, {} outside", count(region.qualified), count(region.outside)), page);
+      "nodes", fmt::format("{} qualified, {} outside", Number(region.qualified), Number(region.outside)), page);
   text += SummaryLine("namespaces",
-                      fmt::format("{} governed, {} in no region", count(region.governed), count(region.in_no_region)),
+                      fmt::format("{} governed, {} in no region", Number(region.governed), Number(region.in_no_region)),
                       page);
-  const std::string audit = fmt::format("{} violations in {} objects", count(region.violations), count(region.audited));
+  const std::string audit =
+      fmt::format("{} violations in {} objects", Number(region.violations), Number(region.audited));
   text += SummaryLine("audit", region.IsAudited() ? audit : "incomplete, or not audited yet", page);
   for (const std::string& sentence : checks::VerdictOf(verdicts, "key-service").left_out())
     text += SummaryLine("note", sentence, page);

@@ -33,6 +33,7 @@ class Cluster {
  public:
   // `person`: somebody waits, and can answer a credential plugin; else it has 20 s, and nobody reads what it says.
   Status Connect(const cli::GlobalFlags& flags, bool person = true);
+  bool connected() const { return api_ != nullptr; }
   kube::Api& api() { return *api_; }
   const std::string& default_namespace() const { return default_namespace_; }  // of the context
 

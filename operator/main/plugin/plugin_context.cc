@@ -13,9 +13,8 @@ namespace rempart::plugin {
 std::string PluginContext::version() const { return VersionText(); }
 
 Result<kube::Api*> PluginContext::Connect() {
-  if (!connected_) {
+  if (!cluster_.connected()) {
     if (const Status connected = cluster_.Connect(flags_); !connected) return Fail(connected.error());
-    connected_ = true;
   }
   return &cluster_.api();
 }

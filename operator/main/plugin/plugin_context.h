@@ -34,7 +34,6 @@ class PluginContext final : public cli::CommandContext {
   const cli::GlobalFlags& flags_;
   SystemClock clock_;
   Cluster cluster_;
-  bool connected_ = false;
 };
 
 // Returns the exit code.

@@ -89,7 +89,7 @@ void ReadSignatory(const Field& at, const std::optional<sigstore::TrustedRoot>& 
   std::string name = reader.Text(at["name"], kLabelValueRule, Need::kRequired);
   const bool is_unsigned = reader.Bool(at["unsigned"], false);
   if (is_unsigned && (at["publicKey"].value.exists() || at["keyless"].value.exists()))
-    reader.Refuse(at["unsigned"], "excludes publicKey and keyless: remove one");
+    reader.Refuse(at["unsigned"], "cannot be combined with publicKey or keyless: remove one");
   auto identity = is_unsigned ? SignerIdentity::Unsigned() : ReadSignerIdentity(at, root, reader);
   // No pattern, so that a repository which is added later is not unsigned by accident.
   auto repositories =

@@ -30,12 +30,12 @@ void ReadAuthority(const Field& at, SpecReader& reader, std::vector<Authority>& 
     return;
   }
   if (std::ranges::find(authorities, name, &Authority::name) != authorities.end())
-    reader.Refuse(at["name"], fmt::format("\"{}\" is there twice: name it once", name));
+    reader.Refuse(at["name"], fmt::format("\"{}\" is listed twice: remove or rename one", name));
   // One holder of a key would count for two.
   for (const Authority& other : authorities) {
     if (other.key.SameKey(*key)) {
       reader.Refuse(at["publicKey"],
-                    fmt::format("is the key of authority \"{}\" as well: give each a key of its own", other.name));
+                    fmt::format("is also the key of authority \"{}\": use a different key for each", other.name));
     }
   }
   authorities.push_back({std::move(name), *std::move(key), valid_until});
@@ -50,7 +50,8 @@ AttestationPolicy ReadAttestationPolicy(const Field& at, SpecReader& reader) {
   policy.max_age = reader.Time(at["maxAge"], policy.max_age);
   const Field max_age = at["maxAge"];
   if (max_age.value.exists() && policy.max_age == Duration::zero())
-    reader.Refuse(max_age, "is zero, which no attestation could meet: give a longer time, like 720h, or leave it out");
+    reader.Refuse(max_age,
+                  "is zero, which no attestation could meet: set a longer duration, like 720h, or remove the field");
   policy.threshold = static_cast<std::size_t>(reader.Int(at["threshold"], 1, kMaxAuthorities, 1));
   const Field authorities = at["authorities"];
   reader.List(authorities, policy.required ? 1 : 0, kMaxAuthorities, "an object with name and publicKey",
@@ -60,10 +61,9 @@ AttestationPolicy ReadAttestationPolicy(const Field& at, SpecReader& reader) {
   for (const Authority& authority : policy.authorities) ids += authority.key.id();
   if (!ids.empty()) policy.digest = crypto::Sha256(ids);
   if (const std::size_t n = authorities.value.Size(); n > 0 && policy.threshold > n) {
-    reader.Refuse(
-        at["threshold"],
-        fmt::format("{} is more than there are authorities, of which there are {}: name more, or ask for less",
-                    policy.threshold, n));
+    reader.Refuse(at["threshold"],
+                  fmt::format("{} exceeds the number of authorities ({}): add authorities, or lower the threshold",
+                              policy.threshold, n));
   }
   return policy;
 }

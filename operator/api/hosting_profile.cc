@@ -62,8 +62,8 @@ const TextRule kProseRule{HasCharacters<512>, "a text of 1 to 512 characters"};
 const TextRule kSinceRule{IsSince, "a year, month or day, like 2022, 2022-11 or 2022-11-30"};
 const TextRule kLocationLabelRule{
     IsRequirable,
-    "the key of a label that tells where a node is: topology.<domain>/<name> or "
-    "<prefix>.node-restriction.kubernetes.io/<name>, neither Rempart's own nor topology.kubernetes.io/region or zone"};
+    "the key of a node location label: topology.<domain>/<name> or <prefix>.node-restriction.kubernetes.io/<name>, "
+    "except Rempart's own labels and topology.kubernetes.io/region or zone"};
 
 Location ReadProfileLocation(const Field& at, SpecReader& reader) {
   Location location = ReadLocation(at, reader);
@@ -79,7 +79,7 @@ void ReadRefused(const Field& at, SpecReader& reader, std::vector<HostingProfile
   std::string region = reader.Text(at["region"], kLabelValueRule, Need::kRequired);
   std::string why = reader.Text(at["why"], kProseRule, Need::kRequired);
   if (std::ranges::find(refused, region, &HostingProfile::Refused::region) != refused.end())
-    reader.Refuse(at["region"], SpecReader::Shown(at["region"].value) + " is there twice: name it once");
+    reader.Refuse(at["region"], SpecReader::Shown(at["region"].value) + " is listed twice: remove one");
   refused.push_back({std::move(region), std::move(why)});
 }
 
@@ -90,7 +90,7 @@ void ReadRequiredLabel(const Field& at, SpecReader& reader, std::vector<HostingP
   if (const Field given = at["values"]; given.value.exists())
     values = reader.Texts(given, 1, kMaxLabelValues, kLabelValueRule);
   if (std::ranges::find(labels, key, &HostingProfile::RequiredLabel::key) != labels.end())
-    reader.Refuse(at["key"], SpecReader::Shown(at["key"].value) + " is there twice: name it once");
+    reader.Refuse(at["key"], SpecReader::Shown(at["key"].value) + " is listed twice: remove one");
   labels.push_back({std::move(key), std::move(values)});
 }
 
@@ -105,10 +105,11 @@ void ReadSpec(const Field& spec, SpecReader& reader, HostingProfile& profile) {
   profile.note = reader.Text(spec["note"], kProseRule, Need::kOptional);
   if (profile.state == State::kDefunct) {
     const auto needed = [&](const Field& at, const char* what) {
-      if (!at.value.exists()) reader.Refuse(at, fmt::format("is missing: a Defunct system needs it, {}", what));
+      if (!at.value.exists())
+        reader.Refuse(at, fmt::format("is missing: it is required when spec.state is Defunct, {}", what));
     };
-    needed(spec["since"], "so that admins are told since when it is defunct");
-    needed(spec["note"], "so that admins are told why it is defunct");
+    needed(spec["since"], "to tell admins since when the system is defunct");
+    needed(spec["note"], "to tell admins why the system is defunct");
   }
   profile.expires = reader.Moment(spec["expires"]);
   reader.List(spec["locations"], 0, kMaxLocations, "an object with region, zones and country",

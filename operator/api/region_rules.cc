@@ -125,7 +125,7 @@ const TextRule kRegistryRule{IsRegistry,
 const TextRule kIdentityRule{IsIdentity, "group:<name> or user:<name>"};
 const TextRule kExecIdentityRule{IsIdentityOrNobody, "group:<name>, user:<name> or nobody"};
 const TextRule kDigestRule{IsSha256Digest, "a digest: sha256: and 64 hexadecimal digits in lower case"};
-const TextRule kNetworkRule{IsNetwork, "a CIDR range like 10.0.0.0/8 or fd00::/8, without bits beyond its mask"};
+const TextRule kNetworkRule{IsNetwork, "a CIDR range like 10.0.0.0/8 or fd00::/8, with no host bits set"};
 const TextRule kAnnotationRule{IsAnnotation, "the key of an annotation, of at most 317 characters"};
 const TextRule kProxyHostRule{IsHostOrWildcard, "a host name in lower case, like shop.example or *.shop.example"};
 const TextRule kKeyIdRule{IsKeyId, "the id of a key: at most 512 characters of ASCII without spaces"};
@@ -160,8 +160,8 @@ RegionRules::Port ReadPort(const Field& at, SpecReader& reader) {
   port.port = static_cast<int>(reader.Int(at["port"], 1, 65535, 0));
   port.end = static_cast<int>(reader.Int(at["endPort"], 1, 65535, 0));
   if (port.end != 0 && port.end < port.port)
-    reader.Refuse(at["endPort"], std::to_string(port.end) + " is below port, which is " + std::to_string(port.port) +
-                                     ": make it at least as large");
+    reader.Refuse(at["endPort"], std::to_string(port.end) + " is less than port, which is " +
+                                     std::to_string(port.port) + ": make it at least as large");
   return port;
 }
 
@@ -214,7 +214,7 @@ RegionRules::Storage ReadStorage(const Field& at, SpecReader& reader) {
   storage.inline_drivers = Names(at["inlineDrivers"], reader);
   if (const Field list = at["snapshotClasses"]; list.value.exists()) storage.snapshot_classes = Names(list, reader);
   if (!storage.provisioners.empty() && storage.classes.empty())
-    reader.Refuse(at["provisioners"], "is of the classes that spec.storage.classes lists: list them");
+    reader.Refuse(at["provisioners"], "applies to the listed classes: list them in spec.storage.classes");
   storage.require_encryption = reader.Bool(at["requireEncryption"], false);
   if (storage.require_encryption && storage.classes.empty())
     reader.Refuse(at["requireEncryption"], "applies to the listed classes: list them in spec.storage.classes");
@@ -223,7 +223,7 @@ RegionRules::Storage ReadStorage(const Field& at, SpecReader& reader) {
       auto& drivers = storage.encrypting_drivers;
       drivers.push_back(ReadEncryptingDriver(one, reader));
       if (std::ranges::count(drivers, drivers.back().name, &RegionRules::EncryptingDriver::name) > 1)
-        reader.Refuse(one["name"], SpecReader::Shown(one["name"].value) + " is there twice: name it once");
+        reader.Refuse(one["name"], SpecReader::Shown(one["name"].value) + " is listed twice: remove one");
     });
   return storage;
 }
@@ -235,8 +235,10 @@ RegionRules::Provider ReadProvider(const Field& at, SpecReader& reader) {
   if (const Field list = at["addresses"]; list.value.exists()) {
     provider.addresses = reader.Texts(list, 1, kMaxAddresses, kAddressRule);
     if (AddressOfProvider(provider.name) == nullptr)
-      reader.Refuse(list, "is not for " + CleanText(provider.name, kShownKey) +
-                              ", of which no single address is known: leave it out, and its stores may be anywhere");
+      reader.Refuse(
+          list,
+          "is not supported for " + CleanText(provider.name, kShownKey) +
+              ", for which no single address is known: remove it, and this provider's stores may use any address");
   }
   return provider;
 }
@@ -251,10 +253,11 @@ RegionRules::Keys ReadKeys(const Field& at, SpecReader& reader) {
       keys.providers.push_back(ReadProvider(one, reader));
       const std::string& name = keys.providers.back().name;
       if (std::ranges::count(keys.providers, name, &RegionRules::Provider::name) > 1)
-        reader.Refuse(one["name"], SpecReader::Shown(one["name"].value) + " is there twice: name it once");
+        reader.Refuse(one["name"], SpecReader::Shown(one["name"].value) + " is listed twice: remove one");
     });
   if (!keys.providers.empty() && (!keys.deny_external_stores || keys.allowed_stores.empty()))
-    reader.Refuse(at["providers"], "is of the stores of allowedStores, where externalStores is Deny: list those");
+    reader.Refuse(at["providers"],
+                  "applies only to the stores in allowedStores: list them, and set externalStores to Deny");
   return keys;
 }
 
@@ -279,7 +282,7 @@ std::string ReadSelector(const Field& at, SpecReader& reader) {
   }
   const Field labels = at["matchLabels"], expressions = at["matchExpressions"];
   if (labels.value.Size() == 0 && expressions.value.Size() == 0)  // all namespaces, the system's too
-    reader.Refuse(at, "selects every namespace: name a label");
+    reader.Refuse(at, "selects every namespace: add a label to match");
   labels.value.ForEachMember([&](std::string_view key, kube::View value) {
     const Field member{value, labels.path + "." + CleanText(key, kShownKey)};
     if (!kLabelKeyRule.holds(key)) reader.Refuse(member, "is not " + std::string(kLabelKeyRule.wanted));

@@ -55,7 +55,7 @@ std::optional<ReleaseImage> ReadReleaseChart(const Field& at, const Release& rel
   const std::string ref = reader.Text(at["ref"], kImageRefRule, Need::kRequired);
   const std::string version = reader.Text(at["version"], kVersionRule, Need::kOptional);
   if (std::ranges::count(release.images, kChartName, &ReleaseImage::name) > 0)
-    reader.Refuse(at, "excludes an image named chart: rename that image");
+    reader.Refuse(at, "cannot be combined with an image named chart: rename that image");
   if (ref.empty()) return std::nullopt;
   const auto digest = ref.find('@');
   return ReleaseImage{.name = kChartName,

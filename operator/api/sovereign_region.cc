@@ -67,7 +67,7 @@ Result<SovereignRegion> DecodeSovereignRegion(kube::View object) {
   if (!kRegionNameRule.holds(region.meta.key.name)) {
     reader.Refuse({{}, "metadata.name"},
                   "is not " + std::string(kRegionNameRule.wanted) +
-                      ", because it becomes the value of a label: create the region under such a name");
+                      ", because it is used as a label value: create the region with a valid name");
   }
   ReadSpec({object["spec"], "spec"}, reader, region);
   region.pause = ReadPause(object["spec"]);

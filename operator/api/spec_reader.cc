@@ -66,7 +66,7 @@ const TextRule kProfileNameRule{
     IsSubdomain,
     "a HostingProfile's name: 1 to 253 lower-case letters, digits, '-' or '.', with a letter or digit at both ends"};
 const TextRule kPatternRule{IsPattern,
-                            "a regular expression in RE2's syntax, of 1 to 512 characters and not too costly"};
+                            "a regular expression in RE2 syntax, of 1 to 512 characters and not too complex"};
 
 std::size_t CountCharacters(std::string_view utf8) {
   return static_cast<std::size_t>(
@@ -158,7 +158,7 @@ std::vector<std::string> SpecReader::Texts(const Field& at, std::size_t min, std
     std::string text = Text(element, rule, Need::kRequired);
     if (text.empty()) return;
     if (!seen.insert(element.value.Str()).second)
-      Refuse(element, Shown(element.value) + " is there twice: name it once");
+      Refuse(element, Shown(element.value) + " is listed twice: remove one");
     else
       texts.push_back(std::move(text));
   });

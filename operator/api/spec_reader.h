@@ -74,7 +74,7 @@ class SpecReader {
       if (at.value.AsString() == name) return choice;
       names.append(names.empty() ? "" : ", ").append(name);
     }
-    Refuse(at, Shown(at.value) + " is none of " + names);
+    Refuse(at, Shown(at.value) + " is not one of " + names);
     return fallback;
   }
 

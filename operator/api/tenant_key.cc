@@ -210,7 +210,7 @@ Result<TenantKey> DecodeTenantKey(kube::View object) {
   ReadSpec({object["spec"], "spec"}, reader, key);
   if (key.meta.key.name.size() > kMaxTenantKeyName) {
     reader.Refuse({{}, "metadata.name"},
-                  fmt::format("has {} characters, a TenantKey's name has at most {}: create it under a shorter name",
+                  fmt::format("has {} characters, but the limit for a TenantKey is {}: use a shorter name",
                               key.meta.key.name.size(), kMaxTenantKeyName));
   }
   key.invalid = std::move(reader).TakeProblem();

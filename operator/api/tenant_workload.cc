@@ -91,7 +91,8 @@ std::optional<UpdateSource> ReadUpdate(const Field& at, SpecReader& reader) {
   const Field images = at["images"];
   if (!reader.Object(images, Need::kRequired)) return update;
   if (const std::size_t n = images.value.Size(); n == 0 || n > kMaxImages) {
-    reader.Refuse(images, fmt::format("has {} members: give 1 to {}, each container: image", n, kMaxImages));
+    reader.Refuse(images, fmt::format("has {} entries: give 1 to {}, each mapping a container name to an image name", n,
+                                      kMaxImages));
     return update;
   }
   images.value.ForEachMember([&](std::string_view container, kube::View) {
@@ -140,7 +141,7 @@ void ReadSpec(const Field& spec, SpecReader& reader, TenantWorkload& workload) {
   workload.keys = reader.Texts(spec["keys"], 0, kMaxKeys, kKeyNameRule);
   workload.update = ReadUpdate(spec["update"], reader);
   if (workload.update && workload.kind == ChildKind::kJob)
-    reader.Refuse(spec["update"], "is not for a job, whose template cannot change once it runs: leave it out");
+    reader.Refuse(spec["update"], "is not supported for a Job, whose template is immutable: remove it");
   const Field pod_template = spec["template"];
   if (!reader.Object(pod_template, Need::kRequired)) return;
   reader.Object(pod_template["spec"], Need::kRequired);
@@ -152,11 +153,9 @@ void CheckName(SpecReader& reader, const TenantWorkload& workload) {
   const std::size_t most = appended_to ? kMaxNameAppendedTo : kMaxName;
   const std::string& name = workload.meta.key.name;
   if (name.size() <= most) return;
-  reader.Refuse(
-      {{}, "metadata.name"},
-      fmt::format(
-          "has {} characters, the name of a workload that is a {} has at most {}: create it under a shorter name",
-          name.size(), ResourceOf(workload.kind).kind, most));
+  reader.Refuse({{}, "metadata.name"},
+                fmt::format("has {} characters, but the limit for a {} workload is {}: use a shorter name", name.size(),
+                            ResourceOf(workload.kind).kind, most));
 }
 
 }  // namespace

@@ -85,7 +85,7 @@ TEST(DecodeHostingProfile, ARefusalSaysFieldAndFix) {
   EXPECT_EQ(Invalid(Without(Outscale(), "/spec/system")),
             "spec.system: is missing: give a name of 1 to 128 characters");
   EXPECT_EQ(Invalid(With(Outscale(), "/spec/state", "Dead")),
-            R"(spec.state: "Dead" is none of Live, Opening, Defunct)");
+            R"(spec.state: "Dead" is not one of Live, Opening, Defunct)");
   EXPECT_EQ(Invalid(With(Outscale(), "/spec/since", "2017/06")),
             R"(spec.since: "2017/06" is not a year, month or day, like 2022, 2022-11 or 2022-11-30)");
   EXPECT_EQ(Invalid(With(Outscale(), "/spec/expires", 2027)),
@@ -100,13 +100,13 @@ TEST(DecodeHostingProfile, ARefusalSaysFieldAndFix) {
   EXPECT_EQ(Invalid(Without(Outscale(), "/spec/refuse/0/why")),
             "spec.refuse[0].why: is missing: give a text of 1 to 512 characters");
   EXPECT_EQ(Invalid(With(Outscale(), "/spec/refuse/1", {{"region", "us-east-2"}, {"why", "x"}})),
-            R"(spec.refuse[1].region: "us-east-2" is there twice: name it once)");
+            R"(spec.refuse[1].region: "us-east-2" is listed twice: remove one)");
   EXPECT_EQ(Invalid(With(Outscale(), "/spec/requiredNodeLabels/1/key", "topology.outscale.com/net")),
-            R"(spec.requiredNodeLabels[1].key: "topology.outscale.com/net" is there twice: name it once)");
+            R"(spec.requiredNodeLabels[1].key: "topology.outscale.com/net" is listed twice: remove one)");
   EXPECT_EQ(
       Invalid(With(Outscale(), "/spec/requiredNodeLabels/0/key", "kubernetes.io/os")),
-      "spec.requiredNodeLabels[0].key: \"kubernetes.io/os\" is not the key of a label that tells where a node is: "
-      "topology.<domain>/<name> or <prefix>.node-restriction.kubernetes.io/<name>, neither Rempart's own nor "
+      "spec.requiredNodeLabels[0].key: \"kubernetes.io/os\" is not the key of a node location label: "
+      "topology.<domain>/<name> or <prefix>.node-restriction.kubernetes.io/<name>, except Rempart's own labels and "
       "topology.kubernetes.io/region or zone");
 }
 
@@ -114,9 +114,11 @@ TEST(DecodeHostingProfile, ADefunctSystemSaysSinceWhenAndWhy) {
   const Json defunct = With(Outscale(), "/spec/state", "Defunct");
   EXPECT_EQ(Invalid(defunct), "");
   EXPECT_EQ(Invalid(Without(defunct, "/spec/since")),
-            "spec.since: is missing: a Defunct system needs it, so that admins are told since when it is defunct");
-  EXPECT_EQ(Invalid(Without(defunct, "/spec/note")),
-            "spec.note: is missing: a Defunct system needs it, so that admins are told why it is defunct");
+            "spec.since: is missing: it is required when spec.state is Defunct, to tell admins since when the system "
+            "is defunct");
+  EXPECT_EQ(
+      Invalid(Without(defunct, "/spec/note")),
+      "spec.note: is missing: it is required when spec.state is Defunct, to tell admins why the system is defunct");
 }
 
 TEST(DecodeHostingProfile, Since) {

@@ -92,7 +92,7 @@ TEST(DecodeSovereignRegion, DefaultsAreTheSchemas) {
 // Exact messages of one each: a person has to be able to act on them.
 TEST(DecodeSovereignRegion, ARefusalSaysFieldAndFix) {
   EXPECT_EQ(Invalid(With(France(), "/spec/hosting/onLoss/action", "Evacuate")),
-            R"(spec.hosting.onLoss.action: "Evacuate" is none of Evict, Cordon)");
+            R"(spec.hosting.onLoss.action: "Evacuate" is not one of Evict, Cordon)");
   EXPECT_EQ(Invalid(With(France(), "/spec/country", "fr")),
             R"(spec.country: "fr" is not a country's code in two upper-case letters (ISO 3166-1 alpha-2), such as FR)");
   EXPECT_EQ(
@@ -110,15 +110,15 @@ TEST(DecodeSovereignRegion, ARefusalSaysFieldAndFix) {
             "'_' or '.', "
             "with a letter or digit at both ends");
   EXPECT_EQ(Invalid(With(France(), "/spec/hosting/locations/0/zones/1", "fr-par-1")),
-            "spec.hosting.locations[0].zones[1]: \"fr-par-1\" is there twice: name it once");
+            "spec.hosting.locations[0].zones[1]: \"fr-par-1\" is listed twice: remove one");
   EXPECT_EQ(Invalid(With(France(), "/spec/hosting/taintOutsideNodes", "yes")),
             "spec.hosting.taintOutsideNodes: \"yes\" is neither true nor false");
   EXPECT_EQ(Invalid(With(France(), "/spec/hosting/locations", Json::array())),
             "spec.hosting.locations: has 0 elements: give 1 to 100, each an object with region, zones and country");
   EXPECT_EQ(
       Invalid(With(France(), "/spec/hosting/locations/0/providerIDPattern", "a(b")),
-      "spec.hosting.locations[0].providerIDPattern: \"a(b\" is not a regular expression in RE2's syntax, of 1 to 512 "
-      "characters and not too costly");
+      "spec.hosting.locations[0].providerIDPattern: \"a(b\" is not a regular expression in RE2 syntax, of 1 to 512 "
+      "characters and not too complex");
   EXPECT_EQ(Invalid(Without(France(), "/spec")), "spec: is missing: give an object");
 }
 

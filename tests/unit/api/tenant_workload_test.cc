@@ -91,7 +91,7 @@ TEST(DecodeTenantWorkload, ARefusalSaysFieldAndFix) {
   EXPECT_EQ(Invalid(With(Web(), "/spec/replicas", "3")),
             "spec.replicas: \"3\" is not a whole number from 0 to 2147483647");
   EXPECT_EQ(Invalid(With(Web(), "/spec/placement/spread", "zone")),
-            "spec.placement.spread: \"zone\" is none of Zone, Node, None");
+            "spec.placement.spread: \"zone\" is not one of Zone, Node, None");
   EXPECT_EQ(Invalid(With(Web(), "/spec/placement/minZones", 0)),
             "spec.placement.minZones: 0 is not a whole number from 1 to 100");
   EXPECT_EQ(Invalid(With(Web(), "/spec/placement/minZones", 3)),
@@ -174,8 +174,8 @@ TEST(DecodeTenantWorkload, NamesFitTheirKind) {
   for (const auto& k : kKinds) {
     EXPECT_EQ(Invalid(With(Of(k.field), "/metadata/name", std::string(k.most, 'a'))), "") << k.field;
     EXPECT_EQ(Invalid(With(Of(k.field), "/metadata/name", std::string(k.most + 1, 'a'))),
-              "metadata.name: has " + std::to_string(k.most + 1) + " characters, the name of a workload that is a " +
-                  k.kind + " has at most " + std::to_string(k.most) + ": create it under a shorter name");
+              "metadata.name: has " + std::to_string(k.most + 1) + " characters, but the limit for a " + k.kind +
+                  " workload is " + std::to_string(k.most) + ": use a shorter name");
   }
 }
 
@@ -214,7 +214,7 @@ TEST(DecodeTenantWorkload, WrongTypesAreRefusedEverywhere) {
 TEST(DecodeTenantWorkload, AHostileValueIsShownHarmlessly) {
   const std::string invalid = Invalid(With(Web(), "/spec/placement/spread", "\x1b[2J\n\"" + std::string(5000, 'e')));
   EXPECT_TRUE(invalid.starts_with(R"(spec.placement.spread: "\u001b[2J\n\"eee)")) << invalid;
-  EXPECT_TRUE(invalid.ends_with("…\" is none of Zone, Node, None")) << invalid;
+  EXPECT_TRUE(invalid.ends_with("…\" is not one of Zone, Node, None")) << invalid;
   EXPECT_LT(invalid.size(), 150u);
 }
 

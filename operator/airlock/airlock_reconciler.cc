@@ -32,19 +32,20 @@ bool AdmitsMore(const api::Release& stored, const Progress& planned) {
 std::vector<api::Condition> AirlockConditions(const api::Airlock& airlock, const cache::Caches& caches,
                                               api::Language language) {
   using api::Say;
-  api::Condition ready{
-      "Ready", "True", "InForce",
-      Say(language, "the airlock's rules apply to new releases", "ses règles valent pour les nouvelles versions")};
+  api::Condition ready{"Ready", "True", "InForce",
+                       Say(language, "the airlock's rules apply to new releases",
+                           "les règles du sas s'appliquent aux nouvelles versions")};
   if (!airlock.Usable()) {
-    ready = {"Ready", "False", "Invalid",
-             airlock.invalid + Say(language, "; no new release is admitted", " ; rien de nouveau n'est admis")};
+    ready = {
+        "Ready", "False", "Invalid",
+        airlock.invalid + Say(language, "; no new release is admitted", " ; aucune nouvelle version n'est admise")};
   } else if (const std::string zone = FindUnknownTimeZone(airlock); !zone.empty()) {
     ready = {"Ready", "False", "Invalid",
              "windows[].timeZone: " + zone + " is unknown, so its window never opens: use a name like Europe/Paris"};
   } else if (!caches.regions.Get({"", airlock.region})) {
     ready = {"Ready", "False", "NoSuchRegion",
-             Say(language, "SovereignRegion {} does not exist: create it", "il n'y a pas encore de SovereignRegion {}",
-                 airlock.region)};
+             Say(language, "SovereignRegion {} does not exist: create it",
+                 "la SovereignRegion {} n'existe pas : créez-la", airlock.region)};
   }
   api::Health health;
   if (ready.status != "True")
@@ -192,7 +193,7 @@ Candidate AirlockReconciler::MakeCandidate(const ReleaseRecord& record, const Pa
   candidate.before = {.state = State::kRolledOut,
                       .attempt = release.attempt,
                       .message = api::Say(pass.language, "restored: approvers signed that the release had rolled out",
-                                          "restaurée : les approbateurs ont signé qu'elle était déployée")};
+                                          "restaurée : les approbateurs ont signé que la version avait été déployée")};
   // A later abort needs them: to name workloads, and to know where the release ran.
   for (const WaveRule& rule : pass.rules)
     candidate.before.waves.push_back({.name = rule.name, .state = WaveState::kDone});
@@ -216,7 +217,8 @@ bool AirlockReconciler::WriteRelease(ReleaseRecord& record, const ChannelPlan& p
     facts.progress.message =
         api::Say(pass.language,
                  "this version was aborted or rolled back earlier, and is not retried until you run `release resume`",
-                 "cette version a déjà été retirée, et le reste jusqu'à `release resume`");
+                 "cette version a déjà été abandonnée ou a fait l'objet d'un retour arrière, et n'est pas retentée "
+                 "tant que vous n'exécutez pas `release resume`");
   if (release.meta.deleting) {
     facts.used_by = FindDependent(release, services_.caches, memory_.stores);
     for (const auto& [key, given] : plan.give)

@@ -116,8 +116,8 @@ void Catalog::ApplyRestore(const Restore& restore, ReleaseRecord& record) const 
     return;
   if (!restore.approval.enough) {
     if (!record.approval.enough)
-      record.approval.message =
-          api::Say(inputs_.language, "the restore statement is {}", "sa restauration est {}", restore.approval.message);
+      record.approval.message = api::Say(inputs_.language, "the restore statement is {}",
+                                         "la déclaration de restauration est {}", restore.approval.message);
     return;
   }
   // The newest comes first: workloads must not get an older one meanwhile.

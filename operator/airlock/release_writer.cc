@@ -52,8 +52,8 @@ Status ReleaseWriter::UpdateOrphans(const api::Airlock* airlock, WallTime now, k
   const api::Language language = LanguageOf(caches_, airlock != nullptr ? airlock->region : "");
   const std::string& name = context.key().name;
   const std::string why =
-      airlock == nullptr ? api::Say(language, "Airlock {} does not exist", "il n'y a pas de sas (Airlock) {}", name)
-                         : api::Say(language, "Airlock {} is invalid: {}", "le sas (Airlock) {} est inutilisable : {}",
+      airlock == nullptr ? api::Say(language, "Airlock {} does not exist", "le sas (Airlock) {} n'existe pas", name)
+                         : api::Say(language, "Airlock {} is invalid: {}", "le sas (Airlock) {} est invalide : {}",
                                     name, airlock->invalid);
   for (const api::ReleasePtr& release : stores_.ReleasesOf(name)) {
     if (release->meta.deleting && release->has_finalizer && FindDependent(*release, caches_, stores_).empty())

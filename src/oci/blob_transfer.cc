@@ -50,7 +50,7 @@ class ResumingReader final : public Reader {
     if (answer->status == 206) {
       const std::string* range = http::Find(answer->headers, "Content-Range");
       if (range != nullptr && range->starts_with(fmt::format("bytes {}-", offset_))) return {};
-      return Fail(Error::Transient("the registry sends another range than was requested"));
+      return Fail(Error::Transient("the registry returned a different byte range than requested"));
     }
     // Servers need not support ranges.
     for (std::uint64_t left = offset_; left > 0;) {
@@ -125,7 +125,7 @@ class BlobUpload {
     if (!answer) return Fail(std::move(answer).error());
     (void)ReadAll(*answer->body, request.max_bytes);
     if (const std::string* location = http::Find(answer->headers, "Location")) location_ = *location;
-    return location_.empty() ? Fail(Error::Invalid("the registry does not say where to upload")) : Status();
+    return location_.empty() ? Fail(Error::Invalid("the registry returned no upload location")) : Status();
   }
 
   Status OpenSource() {

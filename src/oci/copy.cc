@@ -174,7 +174,7 @@ Status MergeIntoTag(Store& target, const std::string& repository, const GraphNod
     // `cosign copy` puts the image itself under the referrers' tag.
     if (!theirs.is_array() || ReferrersTag(stored->digest) == tag) theirs = Json::array();
     if (Missing(theirs, ValueAt(wanted, {member})).empty()) return {};
-    if (writes == kMaxTagWrites) return Fail(Error::Transient("somebody keeps overwriting the tag " + tag));
+    if (writes == kMaxTagWrites) return Fail(Error::Transient("another client keeps overwriting the tag " + tag));
     const Json kept = Missing(ValueAt(wanted, {member}), theirs);
     Json merged = wanted;
     for (const Json& entry : kept) merged[member].push_back(entry);

@@ -33,7 +33,7 @@ std::string ExplainEntry(const Json& entry) {
 Error ErrorOfStatus(int status) {
   if (status == 404) return Error::NotFound("not found in the registry (HTTP 404)");
   if (status == 401 || status == 403) return Error::Denied(fmt::format("the registry denied access ({})", status));
-  return Error::Transient(fmt::format("the registry answers {}", status));
+  return Error::Transient(fmt::format("the registry returned HTTP {}", status));
 }
 
 }  // namespace

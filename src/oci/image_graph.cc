@@ -192,7 +192,7 @@ Result<ParsedManifest> ParseManifest(const Manifest& manifest) {
   const auto types = parsed.is_index ? std::array{kIndexType, kDockerList} : std::array{kManifestType, kDockerManifest};
   if (parsed.media_type.empty()) parsed.media_type = types[0];
   if (parsed.media_type != types[0] && parsed.media_type != types[1])
-    return Fail(Error::Invalid("its mediaType does not fit its content: " + Printable(parsed.media_type, 100)));
+    return Fail(Error::Invalid("its mediaType does not match its content: " + Printable(parsed.media_type, 100)));
   const Json& entries = parsed.is_index ? manifests : layers;
   if (entries.size() > kMaxManifestEntries)
     return Fail({ErrorKind::kInvalid, fmt::format("it has more than {} entries", kMaxManifestEntries), kAboveLimit});

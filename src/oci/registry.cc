@@ -137,7 +137,7 @@ class HttpRegistry final : public Store {
       const Json json = is_bounded ? ParseJson(reply->body, {.max_bytes = kMaxTagPage}).value_or(Json()) : Json();
       const Json* list = FindMember(json, "tags");
       if (is_bounded && (list == nullptr || !(list->is_array() || list->is_null())))
-        return Fail(Error::Invalid(doing + ": the answer is not a list of tags"));
+        return Fail(Error::Invalid(doing + ": the response is not a list of tags"));
       if (list == nullptr || tags.size() + list->size() > kMaxTags)
         return Fail(
             Error::Invalid(fmt::format("{}: there are more than {} tags or {} pages", doing, kMaxTags, kMaxTagPages)));

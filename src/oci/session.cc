@@ -188,7 +188,7 @@ Result<Session::Token> Session::Authorize(const RegistryRequest& request, const 
   const std::string doing = "log in to the registry";
   // Send a password only over TLS, or to a loopback address if the registry has one too.
   if (!challenge.realm.starts_with("https://") && !(challenge.realm + "/").starts_with(origin_.ToString() + "/"))
-    return Fail(Error::Denied("the registry wants a login at an address without TLS"));
+    return Fail(Error::Denied("the registry requires a login at an address without TLS"));
   Call call{
       .headers = {{"User-Agent", options_.user_agent}}, .max_bytes = kMaxTokenAnswer, .timeout = options_.timeout};
   if (auto resolved = Resolve(challenge.realm, call); !resolved) return Fail(std::move(resolved).error().While(doing));
@@ -213,7 +213,7 @@ Result<Session::Token> Session::ReadToken(const std::string& body) const {
   const Json json = ParseJson(body, {.max_bytes = kMaxTokenAnswer}).value_or(Json());
   std::string token = MemberText(json, "token");
   if (token.empty()) token = MemberText(json, "access_token");
-  if (token.empty()) return Fail(Error::Transient("log in to the registry: the answer has no token"));
+  if (token.empty()) return Fail(Error::Transient("log in to the registry: the response has no token"));
   Duration life = kUsualTokenLife;
   if (const Json& given = ValueAt(json, {"expires_in"}); given.is_number_integer())
     life = std::chrono::seconds(std::clamp<std::int64_t>(given.get<std::int64_t>(), 0, 86'400));

@@ -34,7 +34,7 @@ Result<std::string> ReadAll(Reader& reader, std::size_t max_bytes) {
     if (!size) return Fail(size.error());
     if (*size == 0) return bytes;
     if (*size > max_bytes - bytes.size())
-      return Fail(Error::Invalid(fmt::format("the answer is larger than {} bytes", max_bytes)));
+      return Fail(Error::Invalid(fmt::format("the response is larger than {} bytes", max_bytes)));
     bytes.append(piece.data(), *size);
   }
 }

@@ -72,7 +72,7 @@ Result<std::string> VerifyChain(X509* leaf, const Authority& authority, WallTime
     return Fail(Untrusted("its certificate authority is unknown"));
   }
   STACK_OF(X509)* const verified = X509_STORE_CTX_get0_chain(context.get());
-  if (sk_X509_num(verified) < 2) return Fail(Error::Invalid("its certificate is an authority's own"));
+  if (sk_X509_num(verified) < 2) return Fail(Error::Invalid("its certificate belongs to a certificate authority"));
   return EncodeDer(i2d_X509_PUBKEY, X509_get_X509_PUBKEY(sk_X509_value(verified, 1)));
 }
 

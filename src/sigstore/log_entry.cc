@@ -83,7 +83,7 @@ Status CheckEntryBody(const LogEntry& entry, const std::string& certificate, con
       (logged->of_payload ? content.payload && HasHash(*content.payload, logged->hash)
                           : HasHash(content.message, logged->hash)))
     return {};
-  return Fail(Error::Invalid("its transparency log entry is of another signature, or of an unknown kind"));
+  return Fail(Error::Invalid("its transparency log entry is for another signature, or of an unknown kind"));
 }
 
 // RFC 9162, section 2.1.3.2.

@@ -44,7 +44,7 @@ Result<WallTime> VerifyTimestamp(std::string_view response, std::string_view sig
   TS_TST_INFO* const info = parsed ? TS_RESP_get_tst_info(parsed.get()) : nullptr;
   const auto time = info != nullptr && TS_TST_INFO_get_version(info) == 1 ? TimeOfStamp(info) : std::nullopt;
   if (!time) return Fail(Error::Invalid("its RFC 3161 timestamp cannot be read"));
-  if (!StampsSignature(info, signature)) return Fail(Error::Invalid("its RFC 3161 timestamp is of another signature"));
+  if (!StampsSignature(info, signature)) return Fail(Error::Invalid("its RFC 3161 timestamp is for another signature"));
   for (const Authority& authority : root.timestamp_authorities) {
     const StorePtr store = authority.valid.Contains(*time) ? StoreOf(authority, *time) : nullptr;
     if (store &&

@@ -59,11 +59,11 @@ void FindTrivyGaps(kube::View report, Statement& statement) {
   std::vector<Finding>& gaps = statement.gaps;
   // The scan of an SBOM repeats the image ID that the SBOM claims.
   if (const std::string type = NameAt(report["ArtifactType"]); !type.empty() && type != "container_image")
-    gaps.push_back(Gap(kUnidentifiedImageGap, "Trivy scanned no image, but an artifact of the type " + type));
-  if (os["EOSL"].Bool()) gaps.push_back(Gap(kEndOfLifeGap, system + " gets no more security advisories"));
+    gaps.push_back(Gap(kUnidentifiedImageGap, "Trivy did not scan an image, but an artifact of type " + type));
+  if (os["EOSL"].Bool()) gaps.push_back(Gap(kEndOfLifeGap, system + " no longer receives security advisories"));
   // Trivy says "none" if it finds system packages, and cannot tell the system.
   if (family == "none") {
-    gaps.push_back(Gap(kUnknownSystemGap, "Trivy found system packages, but no system that it knows"));
+    gaps.push_back(Gap(kUnknownSystemGap, "Trivy found OS packages, but did not recognize the operating system"));
   } else if (!family.empty() && !system_findings && std::ranges::count(kTrivySystems, family) == 0) {
     gaps.push_back(Gap(kUnknownSystemGap, "Trivy has no advisories for " + system));
   } else if (!family.empty() && !system_packages) {
@@ -94,9 +94,9 @@ void FindGrypeGaps(kube::View report, kube::View packages, Statement& statement)
   });
   const bool saw_packages = name.empty() ? any_packages : system_packages || end_of_life;
   std::vector<Finding>& gaps = statement.gaps;
-  if (end_of_life) gaps.push_back(Gap(kEndOfLifeGap, system + " gets no more security advisories"));
+  if (end_of_life) gaps.push_back(Gap(kEndOfLifeGap, system + " no longer receives security advisories"));
   if (name.empty() && system_packages) {
-    gaps.push_back(Gap(kUnknownSystemGap, "Grype found system packages, but no system that it knows"));
+    gaps.push_back(Gap(kUnknownSystemGap, "Grype found OS packages, but did not recognize the operating system"));
   } else if (!name.empty() && !system_findings && !GrypeHasAdvisories(report, name)) {
     gaps.push_back(Gap(kUnknownSystemGap, "Grype's database has no advisories for " + system));
   } else if (!saw_packages && packages.IsObject()) {

@@ -56,7 +56,8 @@ std::vector<const Document*> Selection::Find(Kind kind, const Platform& platform
 Check Selection::RejectMissing(Check& check, const char* what, const Platform& platform) const {
   std::string message = fmt::format("the image has no attested {}{}", what, ForPlatform(platform));
   if (evidence.has_chart_layer)
-    message += "; it is a Helm chart, which needs none as the channel's chart or the Release's spec.chart";
+    message +=
+        "; it is a Helm chart, which needs none if you declare it as the channel's chart or the Release's spec.chart";
   if (evidence.ignored > 0)
     message += fmt::format("; ignored as unreadable or signed by other keys: {}", evidence.ignored);
   return Reject(check, Verdict::kFailed, "Missing", message + airlock::ListUnusable(evidence.unusable_attestations));

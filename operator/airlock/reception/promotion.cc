@@ -39,8 +39,9 @@ std::string WhyNotCovered(const api::ReleaseApproval& approval, const airlock::E
   if (was_promoted) return {};
   terms.with_earlier_evidence = true;
   const std::string why = WhyNotPassed(evaluate(terms));
-  return why.empty() ? ""
-                     : "in the evidence from before it arrived, " + why + "; review the release and approve it again";
+  return why.empty()
+             ? ""
+             : "in the evidence that predates the approval, " + why + "; review the release and approve it again";
 }
 
 }  // namespace

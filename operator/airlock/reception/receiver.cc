@@ -124,11 +124,11 @@ void ReportRebuild(const Receiver& receiver, ChannelOutcome& outcome) {
   for (const api::ReleaseImage& image : newest.Artifacts()) {
     const Status offered = CheckOffered(receiver, newest, image);
     if (offered || offered.error().reason != api::kTagMoved) continue;
-    outcome.problems.push_back({newest.version, "PromotedTagMoved",
-                                offered.error().message +
-                                    ", and the region keeps the promoted image. To get the new one, run `kubectl "
-                                    "rempart release create` with a version below the supplier's next one, as "
-                                    "2.4.2-0.rebuild.1 is for a rebuilt 2.4.1"});
+    outcome.problems.push_back(
+        {newest.version, "PromotedTagMoved",
+         offered.error().message +
+             ", and the region keeps the promoted image. To get the new one, run `kubectl rempart release create` with "
+             "a version below the supplier's next one, for example 2.4.2-0.rebuild.1 for a rebuilt 2.4.1"});
     return;
   }
 }
@@ -162,7 +162,7 @@ void ReceiveNewest(const Receiver& receiver, const std::vector<OfferedVersion>& 
   if (IsBlockedByUnsigned(versions, receiver.state))
     outcome.problems.push_back({versions.front(), "NotSigned",
                                 "the three newest versions are not signed, and no older one is tried: check "
-                                "spec.signatures, or exclude them by the channel's versions"});
+                                "spec.signatures, or exclude them with the channel's `versions`"});
 }
 
 }  // namespace
@@ -215,8 +215,8 @@ Result<std::vector<api::ReleaseImage>> ResolveVersion(oci::Source& source, const
         manifest ? oci::ReadHelmChart(source, image.repository, *manifest, stop) : Fail(manifest.error());
     if (!chart) return Fail(chart.error());
     if (!api::kVersionRule.holds(chart->version) || airlock::CompareVersions(chart->version, version.version) != 0)
-      return Fail(Error::Invalid(fmt::format("the chart {}:{} has another version than its tag: {}", image.repository,
-                                             images.back().tag, Printable(chart->version, 128))));
+      return Fail(Error::Invalid(fmt::format("the version of the chart {}:{} differs from its tag: {}",
+                                             image.repository, images.back().tag, Printable(chart->version, 128))));
     images.back().chart_version = chart->version;
     app_version = chart->app_version;
   }

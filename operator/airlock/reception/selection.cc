@@ -127,14 +127,14 @@ std::string WhyNoVersion(const api::SourceChannel& channel, const std::vector<st
     const TagsByVersion versions = ReadTags(image, tags[i]);
     if (versions.empty())
       return fmt::format("no tag of {} {}{}: {} the channel's tagPattern", image.repository,
-                         image.tag_pattern.empty() ? "is a version like 2.4.1" : "matches with a version",
+                         image.tag_pattern.empty() ? "is a version like 2.4.1" : "matches and yields a version",
                          ExamplesOf(tags[i]), image.tag_pattern.empty() ? "set" : "check");
     const auto last =
         std::ranges::min(std::views::values(versions), IsNewer, [](const VersionTag& one) { return one.read.version; });
     newest.push_back(image.repository + ":" + last.tag);
   }
   return fmt::format(
-      "no version in the channel's range is on every image; the newest tags are {}: check `versions`, and set "
+      "no version in the channel's range is a tag of every image; the newest tags are {}: check `versions`, and set "
       "tagPattern for tags like 16.4 or 1.2.3-alpine",
       fmt::join(newest, ", "));
 }

@@ -208,7 +208,7 @@ api::Condition CheckEnforcement(const api::Airlock& airlock, const cache::Caches
   for (const api::Wave& wave : airlock.waves)
     if (by_tenants_labels(wave) && (&wave != &airlock.waves.back() || airlock.waves.size() == 1))
       lacks("NoNamespaceSelector", Say(language, "select wave {} by a namespaceSelector",
-                                       "choisissez la vague {} par un namespaceSelector", wave.name));
+                                       "définissez la vague {} avec un namespaceSelector", wave.name));
   const auto region = caches.regions.Get({"", airlock.region});
   if (!Enforces(region))
     lacks("RegionNotEnforcing", Say(language, "set spec.enforcement of region {} to Enforce",
@@ -230,10 +230,11 @@ api::Condition CheckEnforcement(const api::Airlock& airlock, const cache::Caches
     return condition;
   }
   if (!bound || !PassedSelfTest(*region))
-    return {condition.type, "Unknown", "PoliciesPending",
-            Say(language, "the admission policies of region {} are not enforced yet: see its condition SelfTested",
-                "les politiques d'admission de la région {} ne sont pas encore en place : voir sa condition SelfTested",
-                airlock.region)};
+    return {
+        condition.type, "Unknown", "PoliciesPending",
+        Say(language, "the admission policies of region {} are not enforced yet: see its condition SelfTested",
+            "les politiques d'admission de la région {} ne sont pas encore appliquées : voir sa condition SelfTested",
+            airlock.region)};
   return {condition.type, "True", "Enforced",
           Say(language, "the API server denies a release in a namespace whose wave has not started",
               "le serveur d'API refuse une version dans un espace de noms dont la vague n'a pas commencé")};

@@ -58,9 +58,9 @@ std::string Difference(Json wanted, Json found, std::optional<WallTime>& expires
   }
   for (const auto& [name, value] : wanted["predicate"].items())
     if (!predicate->contains(name) || (*predicate)[name] != value)
-      return name == "rules"
-                 ? Say(language, "the airlock's rules, which have changed since", "les règles du sas, changées depuis")
-                 : name;
+      return name == "rules" ? Say(language, "the airlock's rules, which have changed since",
+                                   "les règles du sas, qui ont changé depuis")
+                             : name;
   if (predicate->contains("urgent") && !wanted["predicate"].contains("urgent")) return "urgent";
   for (const char* member : {"_type", "predicateType", "subject"})
     if (!found.contains(member) || found[member] != wanted[member])
@@ -78,7 +78,8 @@ EvaluatedApproval EvaluateOneApproval(const api::ReleaseApproval& approval, cons
                                       std::span<const crypto::PublicKey> keys, WallTime now, Language language) {
   if (!approval.Usable()) return {.problem = approval.invalid};
   if (approval.envelope.payload_type != kApprovalPayloadType)
-    return {.problem = Say(language, "its payload type is not that of an approval", "signée comme autre chose")};
+    return {.problem = Say(language, "its payload type is not that of an approval",
+                           "son type de contenu n'est pas celui d'une approbation")};
   auto signers = crypto::SignersOf(approval.envelope, keys);
   if (signers.empty())
     return {.problem = Say(language, "it is not signed by an approver of the airlock",
@@ -88,9 +89,10 @@ EvaluatedApproval EvaluateOneApproval(const api::ReleaseApproval& approval, cons
   const std::string differs = statement ? Difference(wanted, *statement, expires, language) : "JSON";
   if (!differs.empty())
     return {.problem = Say(language, "the signed statement does not match this release: it differs in {}",
-                           "ce qui a été signé n'est pas cette version : diffère par {}", differs)};
-  if (!expires) return {.problem = Say(language, "it has no expiry time", "ne dit pas jusqu'à quand elle vaut")};
-  if (*expires <= now) return {.problem = Say(language, "it expired at {}", "expirée le {}", FormatTime(*expires))};
+                           "la déclaration signée ne correspond pas à cette version : elle diffère par {}", differs)};
+  if (!expires) return {.problem = Say(language, "it has no expiry time", "elle n'a pas de date d'expiration")};
+  if (*expires <= now)
+    return {.problem = Say(language, "it expired at {}", "elle a expiré le {}", FormatTime(*expires))};
   return {std::move(signers), *expires, ""};
 }
 

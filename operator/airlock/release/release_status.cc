@@ -68,14 +68,14 @@ Condition Released(const ReleaseFacts& facts) {
   if (!facts.Admitted() && facts.release->released_into.empty())
     return {"Released", "False", "NotLetIn",
             Say(facts.language, "the release's images are not admitted in the region yet",
-                "ses images ne peuvent pas encore tourner dans la région")};
+                "les images de la version ne sont pas encore admises dans la région")};
   if (ImagesAreWithdrawn(*facts.release, ToString(facts.progress.state)))
     return {"Released", "False", "Withdrawn",
             Say(facts.language, "the release's images are denied for new workloads",
-                "ses images ne sont plus admises pour de nouvelles charges")};
+                "les images de la version sont refusées pour les nouvelles charges de travail")};
   return {"Released", "True", "LetIn",
           Say(facts.language, "the release's images are admitted in the region",
-              "ses images peuvent tourner dans la région")};
+              "les images de la version sont admises dans la région")};
 }
 
 Condition Verified(const ReleaseFacts& facts, const std::vector<VerifyingKey>& keys, const Json& before) {
@@ -156,7 +156,8 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector
         facts.verification.result == Verification::kVerified ? facts.approval.message : facts.verification.message;
   if (facts.release->meta.deleting && !facts.used_by.empty())
     message = Say(facts.language, "deletion waits until no workload uses the release: {} still does",
-                  "supprimée dès qu'aucune charge ne l'utilise, comme {}", facts.used_by);
+                  "la suppression attend qu'aucune charge de travail n'utilise la version : {} l'utilise encore",
+                  facts.used_by);
   const Condition verified = MarkUnsigned(
       facts, held && facts.release->released_into.empty() ? quarantine->signature : Verified(facts, keys, before));
   const Condition outcome{"RolledOut", rolled_out ? "True" : "False", state, message};

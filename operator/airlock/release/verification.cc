@@ -42,11 +42,13 @@ Error ExplainNoSignature(const api::ReleaseImage& image, const GatheredSignature
   if (signatures.unreadable)
     return Error(*signatures.unreadable)
         .While(Say(language, "image {}: no valid signature was found, and some could not be read",
-                   "image {} : aucune signature valide parmi ce qui a pu être lu", image.name));
+                   "image {} : aucune signature valide n'a été trouvée, et certaines n'ont pas pu être lues",
+                   image.name));
   std::string wanted;
   for (const auto& one : signatories) wanted += (wanted.empty() ? "" : ", ") + one.name;
   return Error::NotFound(Say(language, "image {}: {} is not signed by any of: {}",
-                             "image {} : {} n'est signée par aucun de : {}", image.name, image.ref(), wanted) +
+                             "image {} : {} n'est signée par aucun de ces signataires : {}", image.name, image.ref(),
+                             wanted) +
                          ListUnusable(unusable));
 }
 
@@ -111,7 +113,7 @@ Result<Verification> VerifyRelease(const api::Release& release, const api::Airlo
       return Verification{
           Verification::kRefused,
           Say(language, "image {}: the airlock has no signing key for {}: add the repository to spec.signatures",
-              "image {} : aucune clé du sas ne signe pour {} : nommez le dépôt dans spec.signatures", image.name,
+              "image {} : le sas n'a pas de clé de signature pour {} : ajoutez le dépôt à spec.signatures", image.name,
               image.repository),
           true};
     }

@@ -101,7 +101,7 @@ Json NotificationDocument(const Notification& notification, const NotificationSu
   std::string text;
   if (notification.event == api::ToString(NotifyEvent::kApprovalNeeded))
     text = Say(language, "{} needs approvals to run in region {}: {}",
-               "{} attend des approbations pour tourner dans la région {} : {}", name, about.region, about.why);
+               "{} attend des approbations pour s'exécuter dans la région {} : {}", name, about.region, about.why);
   else if (notification.event == api::ToString(NotifyEvent::kWaveBroken))
     text = Say(language, "{} failed in region {}: {}", "{} a échoué dans la région {} : {}", name, about.region,
                about.why);

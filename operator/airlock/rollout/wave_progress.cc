@@ -123,7 +123,7 @@ class WaveStep {
                    first->key.ToString(), WhyFailed(*first));
     if (budget == 0) return;
     message_ += all ? Say(in_.language, " (every workload of the wave that ran it failed)",
-                          " (toutes les charges de la vague qui l'exécutaient ont échoué)")
+                          " (toutes les charges de travail de la vague qui l'exécutaient ont échoué)")
                     : Say(in_.language, " ({} namespaces failed, maxFailures allows {})",
                           " ({} espaces de noms en échec, maxFailures en permet {})", failed, budget);
   }
@@ -132,7 +132,8 @@ class WaveStep {
     if (PodsKeepFailing(follower))
       return Say(in_.language, "its pods keep failing ({})", "ses pods échouent sans cesse ({})", follower.pod_failure);
     if (follower.failed) return Say(in_.language, "its rollout failed", "son déploiement a échoué");
-    return Say(in_.language, "it has not been ready for {}", "pas prête depuis {}", FormatDuration(rule_.fail_after));
+    return Say(in_.language, "it has not been ready for {}", "elle n'est pas prête depuis {}",
+               FormatDuration(rule_.fail_after));
   }
 
   void MergeFailures() {
@@ -249,33 +250,34 @@ class WaveStep {
       wave_.state = wave_.updated < wave_.total ? WaveState::kUpdating : WaveState::kEmpty;
     }
     if (wave_.state == WaveState::kUpdating) {
-      message_ = Say(in_.language, "wave {}: {} of {} workloads are updated and ready",
-                     "vague {} : {} charges sur {} sont prêtes avec elle", rule_.name, wave_.updated, wave_.total);
+      message_ =
+          Say(in_.language, "wave {}: {} of {} workloads are updated and ready",
+              "vague {} : {} charges de travail sur {} sont à jour et prêtes", rule_.name, wave_.updated, wave_.total);
       if (const std::string closed = WhyClosed(); !closed.empty()) message_ += "; " + closed;
     } else if (in_.followers.empty()) {
       message_ =
           Say(in_.language,
               "wave {} selects no workload, so it cannot test the release: label a workload or its namespace, or "
               "remove the wave",
-              "la vague {} n'a aucune charge et ne prouve donc rien : donnez ses étiquettes à une charge, ou retirez "
-              "la vague",
+              "la vague {} ne sélectionne aucune charge de travail et ne peut donc pas tester la version : étiquetez "
+              "une charge de travail ou son espace de noms, ou retirez la vague",
               rule_.name);
     } else if (without_chart_) {
       message_ =
           Say(in_.language,
               "wave {} is waiting: no workload runs the release's chart. Install it in one of the wave's namespaces",
-              "la vague {} attend : aucune charge n'exécute le chart de cette version. Installez-le dans un de ses "
-              "espaces de noms",
+              "la vague {} attend : aucune charge de travail n'exécute le chart de cette version. Installez-le dans un "
+              "de ses espaces de noms",
               rule_.name);
     } else if (wave_.total == 0 || wave_.updated < wave_.total) {
       message_ = Say(in_.language, "wave {} is waiting: no workload is ready with the release",
-                     "la vague {} attend : aucune charge n'est prête avec cette version", rule_.name);
+                     "la vague {} attend : aucune charge de travail n'est prête avec cette version", rule_.name);
     } else {
       message_ = Say(
           in_.language,
           "wave {} is waiting: no workload has ready pods with the release. Start one, or set the wave's allowNoPods",
-          "la vague {} attend : aucune charge n'a de pods prêts avec cette version. Lancez-en une, ou activez "
-          "allowNoPods",
+          "la vague {} attend : aucune charge de travail n'a de pods prêts avec cette version. Lancez-en une, ou "
+          "activez allowNoPods",
           rule_.name);
     }
   }
@@ -328,9 +330,10 @@ class WaveStep {
   bool Follow(const SoakPlan& soak_plan) {
     if (const MetricCheckProgress* check = soak_plan.broken_by) {
       wave_.state = WaveState::kBroken;
-      message_ = Say(in_.language, "wave {} failed: metric check {} failed {} times in a row: got {}, expected {}",
-                     "la vague {} a échoué : le contrôle {} a dit non {} fois de suite : {}, attendu : {}", rule_.name,
-                     check->name, check->failures, check->reply.value, check->wanted);
+      message_ =
+          Say(in_.language, "wave {} failed: metric check {} failed {} times in a row: got {}, expected {}",
+              "la vague {} a échoué : le contrôle de métrique {} a échoué {} fois de suite : obtenu {}, attendu {}",
+              rule_.name, check->name, check->failures, check->reply.value, check->wanted);
       return false;
     }
     if (soak_plan.held_by != nullptr) message_ = WhyHeld(*soak_plan.held_by);
@@ -342,14 +345,14 @@ class WaveStep {
   std::string WhyHeld(const MetricCheckProgress& check) const {
     if (check.reply.verdict == Verdict::kNo)
       return Say(in_.language, "wave {} is waiting: metric check {} is failing: got {}, expected {}",
-                 "la vague {} attend : le contrôle {} dit non : {}, attendu : {}", rule_.name, check.name,
-                 check.reply.value, check.wanted);
+                 "la vague {} attend : le contrôle de métrique {} échoue : obtenu {}, attendu {}", rule_.name,
+                 check.name, check.reply.value, check.wanted);
     if (check.reply.verdict == Verdict::kUnknown && check.asked)
       return Say(in_.language, "wave {} is waiting: metric check {} is inconclusive: {}",
-                 "la vague {} attend : le contrôle {} n'a pas pu se prononcer : {}", rule_.name, check.name,
+                 "la vague {} attend : le contrôle de métrique {} n'est pas concluant : {}", rule_.name, check.name,
                  check.reply.message);
     return Say(in_.language, "wave {} is waiting for a result of metric check {}",
-               "la vague {} attend la réponse du contrôle {}", rule_.name, check.name);
+               "la vague {} attend un résultat du contrôle de métrique {}", rule_.name, check.name);
   }
 
   const WaveInput& in_;

@@ -87,10 +87,12 @@ class Round {
     const Candidate& release = *one.release;
     std::string waits, broken;
     if (release.paused)
-      waits = Say(language_, "paused: no more workloads are updated", "en pause : aucune autre charge ne la reçoit");
+      waits = Say(language_, "paused: no more workloads are updated",
+                  "en pause : aucune autre charge de travail n'est mise à jour");
     if (!release.admitted)
       waits = Say(language_, "the release is not currently verified and approved: no more workloads are updated",
-                  "ni vérifiée ni approuvée à présent : aucune autre charge ne la reçoit");
+                  "la version n'est pas à la fois vérifiée et approuvée actuellement : aucune autre charge de travail "
+                  "n'est mise à jour");
     bool held = !waits.empty(), its_turn = true;
     std::vector<WaveProgress> waves;
     std::vector<MetricQuery> queries;
@@ -115,7 +117,7 @@ class Round {
       const PlannedRelease* target = RollbackTarget(one);
       one.now.state = target != nullptr ? State::kRollingBack : State::kStopped;
       one.now.message = broken + (target != nullptr ? Say(language_, "; workloads roll back to {}",
-                                                          " ; les charges reviennent à {}", target->name())
+                                                          " ; les charges de travail reviennent à {}", target->name())
                                                     : Say(language_, "; there is no earlier release to roll back to",
                                                           " ; aucune version antérieure à laquelle revenir"));
     } else if (its_turn && !held) {
@@ -134,8 +136,8 @@ class Round {
         message += (message.empty() ? "" : Say(language_, "; ", " ; ")) + label + list;
     };
     add(Standing::kBlocking, Say(language_, "waiting for ", "attend "));
-    add(Standing::kFailed, Say(language_, "failed within maxFailures: ", "en échec dans la limite permise : "));
-    add(Standing::kLeftOut, Say(language_, "left out: ", "laissées de côté : "));
+    add(Standing::kFailed, Say(language_, "failed within maxFailures: ", "en échec dans la limite de maxFailures : "));
+    add(Standing::kLeftOut, Say(language_, "skipped: ", "ignorées : "));
     return message;
   }
 
@@ -230,7 +232,8 @@ class Round {
   std::string WhyAborted(const PlannedRelease* target, bool has_no_target) const {
     std::string message = Say(language_, "aborted", "abandonnée");
     if (target != nullptr)
-      message += Say(language_, "; workloads roll back to {}", " ; les charges reviennent à {}", target->name());
+      message +=
+          Say(language_, "; workloads roll back to {}", " ; les charges de travail reviennent à {}", target->name());
     if (has_no_target)
       message += Say(language_, "; there is no earlier release to roll back to",
                      " ; aucune version antérieure à laquelle revenir");
@@ -250,19 +253,21 @@ class Round {
                  (!overtaken && ((next != nullptr && !one.release->urgent) || !one.NewerThan(current_)))) {
         const PlannedRelease* newer = next != nullptr ? next : current_ != nullptr ? current_ : proven_;
         one.now.state = State::kSuperseded;
-        one.now.message = newer->NewerThan(&one)
-                              ? Say(language_, "superseded by {}, which is newer", "{} est plus récente", newer->name())
-                              : Say(language_, "{} has the same version; build metadata after a + is ignored",
-                                    "{} a la même version ; ce qui suit un + ne compte pas", newer->name());
+        one.now.message =
+            newer->NewerThan(&one)
+                ? Say(language_, "superseded by {}, which is newer", "remplacée par {}, qui est plus récente",
+                      newer->name())
+                : Say(language_, "{} has the same version; build metadata after a + is ignored",
+                      "{} a la même version ; les métadonnées de build après un + sont ignorées", newer->name());
       } else {
         const bool paused = one.release->paused && !overtaken;
         if (!paused) next = &one;
         one.now.state = paused ? State::kPaused : State::kWaiting;
-        one.now.message = paused                ? Say(language_, "paused", "en pause")
-                          : current_ == nullptr ? Say(language_, "waiting for a rollback to finish",
-                                                      "attend que les charges soient revenues à la version d'avant")
-                          : overtaken ? Say(language_, "waiting for the urgent release {}", "{}, urgente, la dépasse",
-                                            current_->name())
+        one.now.message = paused ? Say(language_, "paused", "en pause")
+                          : current_ == nullptr
+                              ? Say(language_, "waiting for a rollback to finish", "attend la fin d'un retour arrière")
+                          : overtaken ? Say(language_, "waiting for the urgent release {}",
+                                            "attend la version urgente {}", current_->name())
                                       : Say(language_, "waiting for {}", "attend {}", current_->name());
         for (WaveProgress& wave : one.now.waves) {
           wave.soak_until.reset();

@@ -122,7 +122,7 @@ Result<ChartReview> ReviewChart(const RenderedChart& before, const RenderedChart
       {{"New permissions", *std::move(permissions)},
        {"Objects outside the namespace (a rollback does not undo CRDs)", FindClusterChanges(before, after)},
        {"New violations", FindNewViolations(before, after, evaluate)},
-       {"Images that the release lacks", FindUnreleasedImages(after, repositories)},
+       {"Images missing from the release", FindUnreleasedImages(after, repositories)},
        {"Not shown by rendering", FindUnrendered(before, after)},
        {"Not undone by a rollback", FindIrreversible(before, after)},
        {"Changed objects", FindChangedObjects(before, after)}}};

@@ -110,7 +110,7 @@ class ImageCopier {
     const auto digest = source.ResolveTag(job.from.repository, job.from.digest.empty() ? tag : job.from.digest, {});
     if (!digest) return Fail(digest.error());
     if (!job.from.digest.empty() && *digest != job.from.digest)
-      return Fail(Error::Invalid("the registry answers with another digest"));
+      return Fail(Error::Invalid("the registry returned a different digest"));
     if (job.from.Path() == job.to.Path()) return deps_.describe(target, job.to.repository, *digest);
     auto graph = oci::ReadImageGraph(source, job.from.repository, *digest, {});
     if (!graph) return Fail(std::move(graph).error());

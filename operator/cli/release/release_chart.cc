@@ -171,7 +171,7 @@ std::string DescribeChart(const ReleaseSubject& subject, const ReleaseArguments&
   const auto reviewed = ReviewReleaseChart(subject, *subject.release.chart, arguments, deps);
   if (!reviewed)
     return "warning: the chart cannot be reviewed: " + Printable(reviewed.error().message, kMaxChartError) + "\n";
-  return reviewed->text + (reviewed->names.empty() ? "" : "Approvers must accept each line with ! by its name.\n");
+  return reviewed->text + (reviewed->names.empty() ? "" : "Approvers must accept each line marked with ! by name.\n");
 }
 
 Result<ChartTerms> PlanChartTerms(const ReleaseSubject& subject, const ReleaseArguments& arguments,
@@ -189,7 +189,7 @@ Result<ChartTerms> PlanChartTerms(const ReleaseSubject& subject, const ReleaseAr
   if (!reviewed)
     return Fail(
         Error::Invalid(fmt::format("the chart of {} cannot be reviewed: {}\nIf it needs values, add --values FILE. To "
-                                   "approve it unseen, add --skip-chart-review --reason TEXT",
+                                   "approve it without a review, add --skip-chart-review --reason TEXT",
                                    name, Printable(reviewed.error().message, kMaxChartError))));
   const auto is_accepted = [&](const std::string& one) { return std::ranges::count(arguments.accept, one) > 0; };
   if (!std::ranges::all_of(reviewed->names, is_accepted))

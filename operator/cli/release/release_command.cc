@@ -151,7 +151,7 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   approve->add_flag("--unsigned", arguments.is_unsigned, "Also approve that the supplier does not sign its images");
   approve
       ->add_option("--accept", arguments.accept,
-                   "A finding, a gap or a chart's change to accept, like CVE-2026-1234, GAP-END-OF-LIFE or "
+                   "A finding, scan gap or chart change to accept, like CVE-2026-1234, GAP-END-OF-LIFE or "
                    "ClusterRole/web; can be repeated")
       ->allow_extra_args(false)
       ->delimiter(',');
@@ -189,7 +189,7 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   describe->add_flag("-w,--watch", arguments.watch,
                      "Watch the rollout until it ends; exit code 1 unless the release rolled out");
   approve->add_flag("--skip-chart-review", arguments.skip_chart_review,
-                    "Sign that you approve the chart unseen; needs --reason");
+                    "Sign that you approve the chart without a review; needs --reason");
   for (auto* command : {describe, approve}) {
     command->add_flag("--all", arguments.all, "List every finding and change, not only the first 20");
     command

@@ -228,14 +228,14 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   }
   if (!earlier.empty() && airlock::CompareVersions(earlier.front()->version, arguments.version) > 0)
     warnings +=
-        fmt::format("warning: {} is newer, and a channel's versions only go up\n", earlier.front()->meta.key.name);
+        fmt::format("warning: {} is newer, and a channel's versions must increase\n", earlier.front()->meta.key.name);
   const auto reuses_chart_version = [&chart = images->back()](const api::Release* other) {
     return other->chart && other->chart->chart_version == chart.chart_version && other->chart->digest != chart.digest;
   };
   if (std::ranges::any_of(earlier, reuses_chart_version))
-    warnings +=
-        fmt::format("warning: another chart had this version, so workloads must show this one by the annotation {}\n",
-                    api::kChartAnnotation);
+    warnings += fmt::format(
+        "warning: another chart had this version, so workloads must identify this chart with the annotation {}\n",
+        api::kChartAnnotation);
   if (prints) return {manifest::YamlBlock(nlohmann::ordered_json(release)) + "\n", warnings, 0};
   if (auto created = deps.create(release); !created) return Unusable(created.error());
   std::string said;

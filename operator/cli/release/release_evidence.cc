@@ -210,7 +210,7 @@ Result<std::optional<airlock::EvidenceTerms>> PlanEvidenceTerms(const ReleaseSub
     if (arguments.accept.empty()) return std::nullopt;
     if (subject.release.chart)
       return refuse(fmt::format("--accept {}: the chart has no such change", arguments.accept.front()));
-    return refuse("--accept: the airlock has no spec.quarantine, and evaluates nothing");
+    return refuse("--accept: the airlock has no spec.quarantine, so it evaluates no release evidence");
   }
   const Json evaluation = airlock::CurrentEvaluation(subject.release, subject.airlock);
   if (evaluation.is_null())

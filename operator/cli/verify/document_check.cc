@@ -70,7 +70,7 @@ Status ReadAttestationClaim(std::string_view payload, const AuditorPolicy& polic
         FormatTime(claim.expires_at));
   } else if (policy.at < claim.issued_at) {
     document.finding = Finding::kNotYetValid;
-    document.message = "the signature is valid, but it was issued only at " + FormatTime(claim.issued_at);
+    document.message = "the signature is valid, but the attestation is not valid before " + FormatTime(claim.issued_at);
   }
   document.claim = *std::move(statement);
   return {};
@@ -83,7 +83,7 @@ Status ReadApprovalClaim(std::string_view payload, CheckedDocument& document) {
   const std::string type = MemberText(*statement, "predicateType");
   const bool restores = type == airlock::kRestorePredicate;
   if (MemberText(*statement, "_type") != airlock::kStatementType || (!restores && type != airlock::kApprovalPredicate))
-    return Fail(Error::Invalid(fmt::format("statement: want an in-toto statement with the predicateType {} or {}",
+    return Fail(Error::Invalid(fmt::format("statement: expected an in-toto statement with the predicateType {} or {}",
                                            airlock::kApprovalPredicate, airlock::kRestorePredicate)));
   const Json& predicate = ValueAt(*statement, {"predicate"});
   const auto expires_at = airlock::MemberTime(predicate, "expiresAt");
@@ -102,7 +102,7 @@ Status ReadApprovalClaim(std::string_view payload, CheckedDocument& document) {
   claim.expires_at = *expires_at;
   for (const Json& image : airlock::MemberList(*statement, "subject")) {
     const std::string digest = "sha256:" + TextOrEmpty(ValueAt(image, {"digest", "sha256"}));
-    if (!IsSha256Digest(digest)) return Fail(Error::Invalid("statement.subject: want a SHA-256 for each image"));
+    if (!IsSha256Digest(digest)) return Fail(Error::Invalid("statement.subject: expected a SHA-256 for each image"));
     claim.images.push_back(MemberText(image, "name") + "@" + digest);
   }
   if (!restores && (claim.images.empty() || claim.uid.empty()))
@@ -138,7 +138,7 @@ Status ReadCertificateClaim(std::string_view text, const crypto::PublicKey& sign
 Status ReadSignedClaim(std::string_view text, const crypto::DsseEnvelope& envelope, const AuditorPolicy& policy,
                        CheckedDocument& document) {
   if (envelope.payload_type != perimeter::kStatementPayloadType)
-    return Fail(Error::Invalid(fmt::format("payloadType: want {}", perimeter::kStatementPayloadType)));
+    return Fail(Error::Invalid(fmt::format("payloadType: expected {}", perimeter::kStatementPayloadType)));
   if (document.kind == DocumentKind::kAttestation) return ReadAttestationClaim(envelope.payload, policy, document);
   if (document.kind == DocumentKind::kApproval) return ReadApprovalClaim(envelope.payload, document);
   const crypto::PublicKey& signer = policy.ledgers[document.signers.front()].key;

@@ -20,7 +20,7 @@ constexpr std::size_t kMaxFileStem = 100;
 Result<std::vector<std::string>> ReadIndexMessages(const Json& index, const char* name) {
   const Json& list = ValueAt(index, {name});
   if (!list.is_array() || list.size() > kMaxEvidenceMessages || !std::ranges::all_of(list, &Json::is_string))
-    return Fail(Error::Invalid(fmt::format("{}: want a list of at most {} strings", name, kMaxEvidenceMessages)));
+    return Fail(Error::Invalid(fmt::format("{}: expected a list of at most {} strings", name, kMaxEvidenceMessages)));
   return list.get<std::vector<std::string>>();
 }
 
@@ -28,7 +28,7 @@ Result<std::map<std::string, std::string>> ReadTextsByFile(const Json& index, co
   const Json& texts = ValueAt(index, {name});
   if (texts.is_null()) return std::map<std::string, std::string>();
   if (!texts.is_object() || !std::ranges::all_of(texts, &Json::is_string))
-    return Fail(Error::Invalid(fmt::format("{}: want an object with a string for each file", name)));
+    return Fail(Error::Invalid(fmt::format("{}: expected an object with a string for each file", name)));
   return texts.get<std::map<std::string, std::string>>();
 }
 
@@ -72,7 +72,7 @@ Result<EvidenceIndex> DecodeEvidenceIndex(std::string_view text) {
   const auto json = ParseJson(text, {.max_bytes = kMaxEvidenceBytes, .max_depth = 16, .unique_keys = true});
   if (!json) return Fail(json.error());
   if (MemberText(*json, "format") != kIndexFormat)
-    return Fail(Error::Invalid(fmt::format("format: want {}", kIndexFormat)));
+    return Fail(Error::Invalid(fmt::format("format: expected {}", kIndexFormat)));
   const Json& version = ValueAt(*json, {"version"});
   if (version.is_number_unsigned() && version > kIndexVersion) {
     return Fail({.kind = ErrorKind::kInvalid,
@@ -80,10 +80,10 @@ Result<EvidenceIndex> DecodeEvidenceIndex(std::string_view text) {
                                         version.dump(), kIndexVersion),
                  .reason = std::string(kLaterEvidenceFormat)});
   }
-  if (version != kIndexVersion) return Fail(Error::Invalid(fmt::format("version: want {}", kIndexVersion)));
+  if (version != kIndexVersion) return Fail(Error::Invalid(fmt::format("version: expected {}", kIndexVersion)));
   const Json& files = ValueAt(*json, {"files"});
   if (!files.is_object() || !std::ranges::all_of(files, &Json::is_string))
-    return Fail(Error::Invalid("files: want an object with each file's SHA-256"));
+    return Fail(Error::Invalid("files: expected an object with each file's SHA-256"));
   auto not_collected = ReadIndexMessages(*json, "notCollected");
   if (!not_collected) return Fail(std::move(not_collected).error());
   auto warnings = ReadIndexMessages(*json, "warnings");

@@ -79,7 +79,7 @@ class EvidenceFolderReader {
     }
     if (verdict_.index) {
       for (const auto& [file, digest] : std::exchange(verdict_.index->files, {}))
-        verdict_.problems.push_back({Finding::kMissing, file, "the index lists it, but it is not there"});
+        verdict_.problems.push_back({Finding::kMissing, file, "the index lists it, but it is missing"});
     }
     return std::move(verdict_);
   }
@@ -134,7 +134,7 @@ class EvidenceFolderReader {
   // Listing a file does not make it a part of the format: it would pass for verified.
   void CheckUnsignedFile(const std::string& name) {
     if (name != kEvidenceReportFile && verdict_.index->files.erase(name) > 0) {
-      verdict_.problems.push_back({Finding::kRefused, name, "an evidence folder has no such file"});
+      verdict_.problems.push_back({Finding::kRefused, name, "this file does not belong in an evidence folder"});
     } else if (const auto text = ReadListedFile(name, kMaxEvidenceBytes); !text) {
       verdict_.problems.push_back(text.error());
     }

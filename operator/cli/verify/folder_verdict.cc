@@ -52,7 +52,7 @@ void CompareSubjects(FolderVerdict& verdict) {
   }
   if (not_compared == 0) return;
   verdict.warnings.push_back(fmt::format(
-      "the index names no node or release for {} of the documents: go by what they state, not by their files' names",
+      "the index names no node or release for {} of the documents: rely on their content, not on their file names",
       not_compared));
 }
 
@@ -118,8 +118,9 @@ void CompareClusters(FolderVerdict& verdict, const AuditorPolicy& policy) {
   if (verdict.index && !verdict.index->cluster.empty()) {
     if (accepted.empty()) accepted.insert(verdict.index->cluster);
     if (!accepted.contains(verdict.index->cluster)) {
-      verdict.problems.push_back({Finding::kOtherCluster, std::string(kEvidenceIndexFile),
-                                  fmt::format("names the cluster {}, which is no --cluster", verdict.index->cluster)});
+      verdict.problems.push_back(
+          {Finding::kOtherCluster, std::string(kEvidenceIndexFile),
+           fmt::format("names the cluster {}, which does not match any --cluster", verdict.index->cluster)});
     }
   }
   for (CheckedDocument& document : verdict.documents) {
@@ -138,8 +139,9 @@ void ConfirmCluster(FolderVerdict& verdict, const AuditorPolicy& policy) {
   const auto names_cluster = [](const CheckedDocument& one) { return ValidClaim<ApprovalClaim>(one) != nullptr; };
   if (policy.clusters.empty() || std::ranges::any_of(verdict.documents, names_cluster)) return;
   if (verdict.index && !verdict.index->cluster.empty() && !verdict.index_signers.empty()) return;
-  verdict.problems.push_back({Finding::kUnconfirmed, "",
-                              "you gave --cluster, but nothing signed names it: ask for a folder with a signed index"});
+  verdict.problems.push_back(
+      {Finding::kUnconfirmed, "",
+       "you gave --cluster, but no signed document names it: ask for a folder with a signed index"});
 }
 
 // A Release that is deleted and created again keeps its name, and gets a new UID.
@@ -192,7 +194,8 @@ void CompareCheckpoints(FolderVerdict& verdict) {
       continue;
     }
     document.finding = Finding::kConflict;
-    document.message = fmt::format("claims to be replica {}'s, but replica {}'s key signed it", claim->replica, owner);
+    document.message =
+        fmt::format("claims to be from replica {}, but was signed with the key of replica {}", claim->replica, owner);
   }
   for (const CheckedDocument& document : verdict.documents)
     if (const auto* claim = ValidClaim<CertificateClaim>(document)) listed.insert(claim->replica);
@@ -230,7 +233,7 @@ void CompareCertificates(FolderVerdict& verdict) {
     } else {
       document.finding = Finding::kUnconfirmed;
       document.message = fmt::format(
-          "no checkpoint of its key reaches its record {}: collect again in a minute; if this stays, the ledger was "
+          "no checkpoint of its key reaches its record {}: collect again in a minute; if this persists, the ledger was "
           "truncated or replaced",
           record.number);
     }

@@ -146,13 +146,13 @@ class LayoutSource final : public Source {
       return Fail(Error::Invalid(fmt::format("its entry \"{}\" {}", Printable(name, 100), why)));
     };
     if (name.empty() || name.size() > kMaxArchivePath) return refuse("has no usable name");
-    if (name.starts_with('/') || ("/" + name + "/").contains("/../")) return refuse("leads out of the archive");
+    if (name.starts_with('/') || ("/" + name + "/").contains("/../")) return refuse("points outside the archive");
     if (archive_entry_filetype(entry) == AE_IFDIR) return {};
     if (archive_entry_filetype(entry) != AE_IFREG || archive_entry_hardlink(entry) != nullptr ||
         archive_entry_sparse_count(entry) > 0)
       return refuse("is not a regular file");
     if (name.starts_with("./")) name.erase(0, 2);
-    return files_.emplace(name, extent).second ? Status() : refuse("is there twice");
+    return files_.emplace(name, extent).second ? Status() : refuse("is duplicated");
   }
 
   Status AddEntry(const Json& entry) {

@@ -216,7 +216,7 @@ def test_withdrawn_version_is_not_promoted(chain: SupplyChain) -> None:
     chain.wait_for("gone-2.0.0", "Evaluated", "WithdrawnBySupplier")
     chain.front.fault = lambda request: request.answer(503, headers={"Retry-After": "0"}) or True
     # An outage does not bring it back.
-    chain.api.wait_for("Airlock", "gone", lambda one: "answers 503" in json.dumps(one["status"]["reception"]), what="to report the outage")
+    chain.api.wait_for("Airlock", "gone", lambda one: "HTTP 503" in json.dumps(one["status"]["reception"]), what="to report the outage")
     chain.api.apply(*approvals)
     chain.wait_for("gone-2.0.0", "Approved", "QuorumMet")
     chain.wait_for("gone-2.0.0", "Promoted", "WithdrawnBySupplier")

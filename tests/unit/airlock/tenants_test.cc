@@ -142,7 +142,7 @@ TEST_P(OwnTrouble, NeitherBreaksNorBlocksARollout) {
   Run(90min);
   EXPECT_EQ(Of("1.1.0").state, State::kRolledOut) << Of("1.1.0").message;
   EXPECT_EQ(Entry("1.1.0", "a"), GetParam().entry);
-  EXPECT_THAT(Of("1.1.0").message, HasSubstr("left out: a/deployment/web"));
+  EXPECT_THAT(Of("1.1.0").message, HasSubstr("skipped: a/deployment/web"));
   Add("a", "web", "1.1.0");
   Settle();
   EXPECT_EQ(Entry("1.1.0", "a"), "") << "it has caught up";

@@ -226,7 +226,7 @@ TEST_F(EvidenceTest, AnApprovalDoesNotCoverWhatWasKnownBeforeItArrived) {
   auto stale = Seen();
   Attest("scanner", kScan, Grype("Critical", kNow - 1h));
   for (const char* who : {"anne", "bruno"}) Approve(who, stale);
-  EXPECT_THAT(Plan().message, HasSubstr("before it arrived, image web, vulnerabilities: above Medium: GHSA-aaaa"));
+  EXPECT_THAT(Plan().message, HasSubstr("predates the approval, image web, vulnerabilities: above Medium: GHSA-aaaa"));
   release.promoted_under = airlock.rules_digest = "rules";
   approvals.clear();
   for (const char* who : {"anne", "bruno"}) Approve(who, stale);

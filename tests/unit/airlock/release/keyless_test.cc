@@ -98,7 +98,7 @@ TEST_F(KeylessTest, TheLogMustHaveSignedThisSignatureWhileTheCertificateWasValid
   bundle = late;
   EXPECT_THAT(OfBundle(), HasSubstr("was not valid when it was signed"));
   bundle[entries] = right[entries];
-  EXPECT_THAT(OfBundle(), HasSubstr("entry is of another signature"));
+  EXPECT_THAT(OfBundle(), HasSubstr("entry is for another signature"));
   bundle = right;
   bundle[entries][0].erase("inclusionPromise");
   EXPECT_THAT(OfBundle(), HasSubstr("no signed time"));

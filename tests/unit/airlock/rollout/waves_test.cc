@@ -355,7 +355,7 @@ TEST(Waves, AWorkloadThatNeverGetsReadyIsLeftOut) {
   channel.Release("1.0.0");
   channel.RunUntil(kStart + 30min);
   EXPECT_EQ(channel.StateOf("1.0.0"), State::kRollingOut);
-  EXPECT_THAT(channel.Of("1.0.0").before.message, HasSubstr("left out: acme/w0 (NotReady)"));
+  EXPECT_THAT(channel.Of("1.0.0").before.message, HasSubstr("skipped: acme/w0 (NotReady)"));
   channel.RunUntil(kStart + 26h);
   EXPECT_EQ(channel.StateOf("1.0.0"), State::kRolledOut);
   EXPECT_EQ(channel.Running("1.0.0"), 12);  // it has the images all the same

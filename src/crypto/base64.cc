@@ -36,7 +36,7 @@ std::string EncodeBase64(std::string_view bytes) {
 // Not EVP_DecodeBlock: it skips white space at both ends, takes '=' for a zero anywhere, and leaves the bits beside the
 // bytes unread.
 Result<std::string> DecodeBase64(std::string_view text) {
-  if (text.size() % 4 != 0) return Fail(NotBase64("length is no multiple of four: keep the padding"));
+  if (text.size() % 4 != 0) return Fail(NotBase64("the length is not a multiple of four: keep the padding"));
   if (text.find_first_of("+/") != text.npos && text.find_first_of("-_") != text.npos)
     return Fail(NotBase64("the standard and the URL-safe alphabet are mixed"));
   std::string_view data = text;
@@ -56,7 +56,7 @@ Result<std::string> DecodeBase64(std::string_view text) {
       out += static_cast<char>((bits >> held) & 0xff);
     }
   }
-  if ((bits & ((1u << held) - 1)) != 0) return Fail(NotBase64("bits that belong to no byte are set"));
+  if ((bits & ((1u << held) - 1)) != 0) return Fail(NotBase64("the unused trailing bits are not zero"));
   return out;
 }
 

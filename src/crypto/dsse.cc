@@ -20,7 +20,7 @@ Error Wrong(std::string_view field, std::string_view why) { return Error::Invali
 Result<std::string> Text(const Json& object, const char* key, std::string_view field) {
   const auto it = object.find(key);
   if (it == object.end()) return std::string();
-  if (!it->is_string()) return Fail(Wrong(field, "is not a text"));
+  if (!it->is_string()) return Fail(Wrong(field, "is not a string"));
   return it->get<std::string>();
 }
 
@@ -124,8 +124,8 @@ std::vector<std::size_t> SignersOf(const DsseEnvelope& envelope, std::span<const
 Result<std::vector<std::string>> VerifyDsse(const DsseEnvelope& envelope, std::span<const NamedKey> keys,
                                             std::size_t threshold) {
   if (threshold == 0 || threshold > keys.size()) {
-    return Fail(Error::Invalid(
-        fmt::format("a threshold of {} with {} keys: give one from 1 to the number of keys", threshold, keys.size())));
+    return Fail(Error::Invalid(fmt::format("the threshold is {} with {} keys: it must be from 1 to the number of keys",
+                                           threshold, keys.size())));
   }
   std::vector<PublicKey> plain;
   plain.reserve(keys.size());
@@ -150,7 +150,7 @@ Status AddSignature(DsseEnvelope& envelope, const PrivateKey& key) {
   const std::string encoded = PreAuthEncoding(envelope.payload_type, envelope.payload);
   if (Signed(envelope, encoded, key.public_key())) return {};
   if (envelope.signatures.size() >= kMaxDsseSignatures)
-    return Fail(Wrong("signatures", fmt::format("there are {} already, as many as are allowed", kMaxDsseSignatures)));
+    return Fail(Wrong("signatures", fmt::format("there are already {}, which is the maximum", kMaxDsseSignatures)));
   auto signature = key.Sign(encoded);
   if (!signature) return Fail(std::move(signature).error());
   envelope.signatures.push_back({key.public_key().id(), *std::move(signature)});

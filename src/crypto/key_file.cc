@@ -20,7 +20,7 @@ constexpr mode_t kOthers = S_IRWXG | S_IRWXO;
 Error FileError(const char* doing, const std::string& path, int error) {
   const std::string text = fmt::format("{} {}: {}", doing, path, std::generic_category().message(error));
   if (error == EEXIST || error == ELOOP)
-    return Error::Conflict(text + ": name a file that does not exist yet, a key is never overwritten");
+    return Error::Conflict(text + ": choose a file that does not exist yet; a key is never overwritten");
   if (error == ENOENT || error == ENOTDIR) return Error::NotFound(text);
   if (error == EACCES || error == EPERM || error == EROFS) return Error::Denied(text);
   if (error == EISDIR || error == ENAMETOOLONG) return Error::Invalid(text);
@@ -53,10 +53,9 @@ Result<Secret> ReadKeyFile(const std::string& path, std::size_t max_bytes) {
   if (file.get() < 0 || ::fstat(file.get(), &about) != 0) return Fail(FileError("read", path, errno));
   if (S_ISDIR(about.st_mode)) return Fail(FileError("read", path, EISDIR));
   if (S_ISREG(about.st_mode) && (about.st_mode & kOthers) != 0) {
-    return Fail(
-        Error::Invalid(fmt::format("read {}: others may read it (mode {:04o}): chmod 600 it, and think of the "
-                                   "key as known to them",
-                                   path, about.st_mode & 07777)));
+    return Fail(Error::Invalid(fmt::format(
+        "read {}: other users can access the file (mode {:04o}): run chmod 600 on it, and treat the key as compromised",
+        path, about.st_mode & 07777)));
   }
   Buffer buffer(max_bytes + 1);
   std::size_t size = 0;
@@ -67,7 +66,8 @@ Result<Secret> ReadKeyFile(const std::string& path, std::size_t max_bytes) {
     if (n == 0) return Secret(std::string_view(buffer.bytes.data(), size));
     size += static_cast<std::size_t>(n);
   }
-  return Fail(Error::Invalid(fmt::format("read {}: larger than {} bytes, which no key is", path, max_bytes)));
+  return Fail(
+      Error::Invalid(fmt::format("read {}: larger than {} bytes, which is too large for a key", path, max_bytes)));
 }
 
 }  // namespace rempart::crypto

@@ -55,12 +55,12 @@ Error WrongBlock(std::string_view label) {
   constexpr std::string_view kWanted = "give one PEM block \"PRIVATE KEY\" or \"ENCRYPTED PRIVATE KEY\" (PKCS#8)";
   if (label.empty()) return Error::Invalid(fmt::format("not one PEM block: {}", kWanted));
   if (label == "OPENSSH PRIVATE KEY") {  // which openssl does not read either
-    return Error::Invalid(fmt::format(
-        "a key of ssh-keygen: {}; make a new one, with kubectl rempart keygen or openssl genpkey", kWanted));
+    return Error::Invalid(
+        fmt::format("an OpenSSH key: {}; generate a new key with kubectl rempart keygen or openssl genpkey", kWanted));
   }
   if (label.ends_with("PRIVATE KEY")) {  // "RSA PRIVATE KEY", "EC PRIVATE KEY"
     return Error::Invalid(
-        fmt::format("a PEM block \"{}\", an older form: {}; openssl pkcs8 -topk8 -in OLD -out NEW makes one of it",
+        fmt::format("a PEM block \"{}\", a legacy format: {}; convert it with openssl pkcs8 -topk8 -in OLD -out NEW",
                     CleanText(label, 64), kWanted));
   }
   return Error::Invalid(fmt::format("a PEM block \"{}\": {}", CleanText(label, 64), kWanted));
@@ -81,7 +81,7 @@ Result<Secret> SecretOf(BIO* bio) {
 Result<PrivateKey> PrivateKey::Checked(std::shared_ptr<evp_pkey_st> key) {
   unsigned char* der = nullptr;
   const int size = i2d_PUBKEY(key.get(), &der);
-  if (size <= 0) return Fail(Error::Invalid("the private key has no public half" + TakeReason()));
+  if (size <= 0) return Fail(Error::Invalid("the private key has no public key" + TakeReason()));
   auto public_key =
       PublicKey::FromDer(std::string_view(reinterpret_cast<const char*>(der), static_cast<std::size_t>(size)));
   OPENSSL_free(der);
@@ -91,7 +91,7 @@ Result<PrivateKey> PrivateKey::Checked(std::shared_ptr<evp_pkey_st> key) {
   // private half away.
   const auto signature = made.Sign(kProbe);
   if (!signature || !made.public_key_.Verify(kProbe, *signature))
-    return Fail(Error::Invalid("the private key does not belong to the public key beside it: the file is damaged"));
+    return Fail(Error::Invalid("the private key does not match its embedded public key: the file is damaged"));
   return made;
 }
 
@@ -112,14 +112,14 @@ Result<PrivateKey> PrivateKey::Generate(KeyKind kind) {
       key = EVP_RSA_gen(kRsaBits);
       break;
   }
-  if (key == nullptr) return Fail(Broken("make a private key"));
+  if (key == nullptr) return Fail(Broken("generate a private key"));
   return Checked(std::shared_ptr<EVP_PKEY>(KeyPtr(key)));
 }
 
 Result<PrivateKey> PrivateKey::FromPem(std::string_view pem, const AskPassphrase& ask) {
   if (pem.size() > kMaxPrivateKeyPem) {
-    return Fail(
-        Error::Invalid(fmt::format("{} bytes, a private key's PEM has at most {}", pem.size(), kMaxPrivateKeyPem)));
+    return Fail(Error::Invalid(
+        fmt::format("the private key's PEM has {} bytes, and the limit is {}", pem.size(), kMaxPrivateKeyPem)));
   }
   const PemBlock block = FindPem(pem);
   if (block.label != "PRIVATE KEY" && block.label != "ENCRYPTED PRIVATE KEY") return Fail(WrongBlock(block.label));
@@ -154,7 +154,7 @@ Result<Secret> PrivateKey::ToPem() const {
 Result<Secret> PrivateKey::ToPem(const Secret& passphrase) const {
   const std::string_view text = passphrase.view();
   if (text.empty() || text.size() > kMaxPassphrase)
-    return Fail(Error::Invalid(fmt::format("a passphrase has 1 to {} bytes", kMaxPassphrase)));
+    return Fail(Error::Invalid(fmt::format("a passphrase must have 1 to {} bytes", kMaxPassphrase)));
   ERR_clear_error();
   const Pkcs8Ptr plain(EVP_PKEY2PKCS8(key_.get()));  // its octets are wiped when it goes
   if (plain == nullptr) return Fail(Broken("encrypt a private key"));

@@ -46,7 +46,8 @@ bool ExponentIsSound(const EVP_PKEY* key) {
 Result<KeyKind> CheckRsa(EVP_PKEY* key) {
   const int bits = EVP_PKEY_get_bits(key);
   if (bits < kMinRsaBits || bits > kMaxRsaBits) return Fail(Refused(fmt::format("an RSA key of {} bits", bits)));
-  if (!ExponentIsSound(key)) return Fail(Refused("an RSA key whose public exponent is not odd, from 65537 to 2^64"));
+  if (!ExponentIsSound(key))
+    return Fail(Refused("an RSA key whose public exponent is not an odd number from 65537 to 2^64"));
   // OpenSSL holds an id-RSASSA-PSS key to its parameters: where they exclude ours, this fails.
   const DigestContextPtr context(EVP_MD_CTX_new());
   if (!StartVerifying(context.get(), KeyKind::kRsaPss, key)) {
@@ -68,7 +69,7 @@ bool CurveIsNamed(const X509_PUBKEY* spki) {
 }
 
 Result<KeyKind> CheckEc(const EVP_PKEY* key, const X509_PUBKEY* spki, std::string_view point) {
-  if (!CurveIsNamed(spki)) return Fail(Refused("an EC key whose curve is spelled out instead of named"));
+  if (!CurveIsNamed(spki)) return Fail(Refused("an EC key with explicit curve parameters instead of a named curve"));
   std::array<char, 64> group{};
   std::size_t size = 0;
   if (EVP_PKEY_get_group_name(key, group.data(), group.size(), &size) != 1) {
@@ -110,13 +111,14 @@ const char* ToString(KeyKind kind) {
 
 Result<PublicKey> PublicKey::FromPem(std::string_view pem) {
   if (pem.size() > kMaxPublicKeyPem) {
-    return Fail(Refused(fmt::format("{} bytes, a public key's PEM has at most {}", pem.size(), kMaxPublicKeyPem)));
+    return Fail(
+        Refused(fmt::format("the public key's PEM has {} bytes, and the limit is {}", pem.size(), kMaxPublicKeyPem)));
   }
   const PemBlock block = FindPem(pem);
   if (block.label.ends_with("PRIVATE KEY")) {
     return Fail(
-        Error::Invalid("this is a private key, which may now be known to others: make a new one, and give only its "
-                       "public half (PEM \"PUBLIC KEY\")"));
+        Error::Invalid("this is a private key, which may now be compromised: generate a new one, and give only its "
+                       "public key (PEM \"PUBLIC KEY\")"));
   }
   if (block.label != "PUBLIC KEY") {
     const std::string found = block.label.empty()
@@ -154,7 +156,7 @@ Result<PublicKey> PublicKey::FromDer(std::string_view spki) {
   if (!kind) return Fail(std::move(kind).error());
   if (EncodeSpki(key.get()) != spki) {
     ERR_clear_error();
-    return Fail(Refused("a public key that is not in its usual DER form"));
+    return Fail(Refused("a public key that is not in canonical DER form"));
   }
   PublicKey made;
   made.kind_ = *kind;

@@ -10,7 +10,7 @@ namespace rempart::crypto {
 Result<std::string> SecretBytes(std::size_t count) {
   std::string bytes(count, '\0');
   if (RAND_priv_bytes(Bytes(bytes.data()), static_cast<int>(count)) == 1) return bytes;
-  return Fail(Error::Internal("no random bytes" + TakeReason()));
+  return Fail(Error::Internal("cannot generate random bytes" + TakeReason()));
 }
 
 bool SameSecret(std::string_view a, std::string_view b) {
@@ -23,7 +23,7 @@ Result<std::string> SlowDigest(std::string_view secret, std::string_view salt) {
   if (EVP_PBE_scrypt(secret.data(), secret.size(), Bytes(salt.data()), salt.size(), kN, kR, kP, kMaxMemory,
                      Bytes(digest.data()), digest.size()) == 1)
     return digest;
-  return Fail(Error::Internal("no scrypt digest" + TakeReason()));
+  return Fail(Error::Internal("cannot compute the scrypt digest" + TakeReason()));
 }
 
 }  // namespace rempart::crypto

@@ -54,10 +54,11 @@ bool VerifyWith(EVP_PKEY* key, const char* digest, bool rsa, std::string_view me
 
 Result<VendorKey> VendorKey::FromPem(std::string_view pem) {
   if (pem.size() > kMaxPublicKeyPem)
-    return Fail(NoVendorKey(fmt::format("{} bytes, a public key's PEM has at most {}", pem.size(), kMaxPublicKeyPem)));
+    return Fail(NoVendorKey(
+        fmt::format("the public key's PEM has {} bytes, and the limit is {}", pem.size(), kMaxPublicKeyPem)));
   const PemBlock block = FindPem(pem);
   if (block.label.ends_with("PRIVATE KEY"))
-    return Fail(Error::Invalid("this is a private key, which may now be known to others: give only its public half"));
+    return Fail(Error::Invalid("this is a private key, which may now be compromised: give only its public key"));
   if (block.label != "PUBLIC KEY") {
     return Fail(NoVendorKey(block.label.empty()
                                 ? "not one PEM block"

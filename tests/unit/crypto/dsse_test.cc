@@ -149,13 +149,13 @@ TEST(Dsse, RefusalsSayTheFieldAndTheFix) {
   };
   EXPECT_EQ(Refusal(good), "");
   EXPECT_EQ(Refusal(with("/payload", "e30")),
-            "payload: not valid base64 (length is no multiple of four: keep the padding)");
+            "payload: not valid base64 (the length is not a multiple of four: keep the padding)");
   EXPECT_EQ(Refusal(with("/payload", "e30=\n")),
-            "payload: not valid base64 (length is no multiple of four: keep the padding)");
-  EXPECT_EQ(Refusal(with("/payload", "e3==")), "payload: not valid base64 (bits that belong to no byte are set)");
+            "payload: not valid base64 (the length is not a multiple of four: keep the padding)");
+  EXPECT_EQ(Refusal(with("/payload", "e3==")), "payload: not valid base64 (the unused trailing bits are not zero)");
   EXPECT_EQ(Refusal(with("/payload", "e30=e30=")), "payload: not valid base64 (a character outside the alphabet)");
-  EXPECT_EQ(Refusal(with("/payload", 7)), "payload: is not a text");
-  EXPECT_EQ(Refusal(with("/payload", nullptr)), "payload: is not a text");
+  EXPECT_EQ(Refusal(with("/payload", 7)), "payload: is not a string");
+  EXPECT_EQ(Refusal(with("/payload", nullptr)), "payload: is not a string");
   EXPECT_EQ(Refusal(with("/payloadType", "")), "payloadType: is missing: give the payload's media type");
   EXPECT_EQ(Refusal(with("/payloadType", std::string(257, 'x'))),
             "payloadType: has 257 bytes: at most 256 are allowed");
@@ -169,7 +169,7 @@ TEST(Dsse, RefusalsSayTheFieldAndTheFix) {
             "signatures[0].sig: has 1026 bytes: give a signature of 1 to 1024, in base64");
   EXPECT_EQ(Refusal(with("/signatures/0/sig", "AAA+AAA_")),
             "signatures[0].sig: not valid base64 (the standard and the URL-safe alphabet are mixed)");
-  EXPECT_EQ(Refusal(with("/signatures/0/keyid", Json::array())), "signatures[0].keyid: is not a text");
+  EXPECT_EQ(Refusal(with("/signatures/0/keyid", Json::array())), "signatures[0].keyid: is not a string");
   EXPECT_EQ(Refusal(with("/signatures/0/keyid", std::string(257, 'x'))),
             "signatures[0].keyid: has 257 bytes: at most 256 are allowed");
   EXPECT_EQ(Refusal(Json::array()), "not an object with payloadType, payload and signatures");

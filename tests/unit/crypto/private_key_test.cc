@@ -126,14 +126,14 @@ TEST(PrivateKey, TextThatIsNoPrivateKeyIsRefused) {
       {good + good, "not one PEM block: "},
       {"x" + good, "not one PEM block: "},
       {"-----BEGIN EC PRIVATE KEY-----" + body + "-----END EC PRIVATE KEY-----",
-       "a PEM block \"EC PRIVATE KEY\", an older form: "},
+       "a PEM block \"EC PRIVATE KEY\", a legacy format: "},
       {"-----BEGIN CERTIFICATE-----" + body + "-----END CERTIFICATE-----", "a PEM block \"CERTIFICATE\": "},
       {test::Ed25519Key(0).public_key().ToPem(), "a PEM block \"PUBLIC KEY\": "},
       {"-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n", "the private key cannot be read"},
       {"-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n", "the private key cannot be read"},
       {"-----BEGIN ENCRYPTED PRIVATE KEY-----" + body + "-----END ENCRYPTED PRIVATE KEY-----",
        "the private key is labelled encrypted, but is not: "},
-      {std::string(40'000, 'x'), "40000 bytes, a private key's PEM has at most 32768"},
+      {std::string(40'000, 'x'), "the private key's PEM has 40000 bytes, and the limit is 32768"},
   };
   for (const auto& [text, found] : kCases) {
     EXPECT_TRUE(Refusal(text, Says("p")).starts_with(found)) << found << "\n" << Refusal(text, Says("p"));

@@ -198,7 +198,7 @@ TEST(PublicKey, OtherKindsAndSizesAreRefused) {
       {"EC", {"ec_paramgen_curve:secp256k1"}, "an EC key on the curve secp256k1: "},
       {"EC", {"ec_paramgen_curve:P-224"}, "an EC key on the curve secp224r1: "},
       {"EC", {"ec_paramgen_curve:brainpoolP256r1"}, "an EC key on the curve brainpoolP256r1: "},
-      {"EC", {"ec_paramgen_curve:P-256", "ec_param_enc:explicit"}, "an EC key whose curve is spelled out"},
+      {"EC", {"ec_paramgen_curve:P-256", "ec_param_enc:explicit"}, "an EC key with explicit curve parameters"},
       {"ED448", {}, "a key of another algorithm (ED448): "},
       {"X25519", {}, "a key of another algorithm (X25519): "},
       {"X448", {}, "a key of another algorithm (X448): "},
@@ -301,7 +301,7 @@ TEST(PublicKey, TextThatIsNoPublicKeyIsRefused) {
        "a PEM block \"CERTIFICATE\" instead of \"PUBLIC KEY\": "},
       {"-----BEGIN RSA PUBLIC KEY-----\n" + body + "\n-----END RSA PUBLIC KEY-----\n",
        "a PEM block \"RSA PUBLIC KEY\" instead of \"PUBLIC KEY\": "},
-      {std::string(5000, 'x'), "5000 bytes, a public key's PEM has at most 4096: "},
+      {std::string(5000, 'x'), "the public key's PEM has 5000 bytes, and the limit is 4096: "},
       {std::string("\0-----BEGIN PUBLIC KEY-----", 27), "not one PEM block: "},
   };
   for (const auto& [text, found] : kCases) {
@@ -314,7 +314,7 @@ TEST(PublicKey, TextThatIsNoPublicKeyIsRefused) {
 TEST(PublicKey, APrivateKeyIsRefusedWithAWarning) {
   const std::string pem = OpensslKey("ED25519").private_pem;
   const std::string refusal = Refusal(pem);
-  EXPECT_TRUE(refusal.starts_with("this is a private key, which may now be known to others: make a new one"))
+  EXPECT_TRUE(refusal.starts_with("this is a private key, which may now be compromised: generate a new one"))
       << refusal;
   EXPECT_EQ(refusal.find(FindPem(pem).body), std::string::npos);
 }

@@ -51,7 +51,9 @@ void KeyInventoryReader::Export(Metrics& metrics) const {
   // In this order, since a status names a version only after the ring has it.
   const std::vector<NeededVersions> needed = Needed();
   const std::set<std::string> labels = ring.Labels();
-  metrics.GetGauge("rempart_keys_missing", "TenantKeys whose key the HSM lacks, or a version that is not retired.")
+  metrics
+      .GetGauge("rempart_keys_missing",
+                "TenantKeys whose key, or a version that is not retired, is missing from the HSM.")
       .Set(static_cast<double>(DescribeMissingKeys(needed, labels).size()));
   if (!tracks_backups) return;
 

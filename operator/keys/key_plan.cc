@@ -45,12 +45,13 @@ Verdict UsedBefore(const KeyObservation& observed, Language language) {
     several += fmt::format("{}{} ({})", several.empty() ? "" : ", ", stored_key->id,
                            FormatTime(stored_key->versions.front().created));
   if (observed.stored_keys.size() > 1)
-    several = Say(language,
-                  ". The name had several keys, so it needs an entry of its own, before any for all keys. FormerKey "
-                  "takes the newest, unless keyUID names one of: {}",
-                  ". Ce nom a eu plusieurs clés : il lui faut sa propre entrée, avant celles pour toutes les clés. "
-                  "FormerKey prend la plus récente, sauf si keyUID désigne l'une de : {}",
-                  several);
+    several = Say(
+        language,
+        ". Several keys had this name, so add an entry with its namespace and name, above any catch-all entry. "
+        "FormerKey selects the newest key, unless keyUID names one of: {}",
+        ". Plusieurs clés ont porté ce nom : ajoutez une entrée avec les champs namespace et name, avant toute entrée "
+        "générique. FormerKey sélectionne la clé la plus récente, sauf si keyUID désigne l'une de celles-ci : {}",
+        several);
   else
     several.clear();
   return {
@@ -59,9 +60,9 @@ Verdict UsedBefore(const KeyObservation& observed, Language language) {
           "the HSM has a key of this name from a deleted TenantKey (last version created {}). An admin of the region "
           "must decide whether this is the same key. If it is, add this entry to spec.tenantKeys.returning of the "
           "SovereignRegion {}: {}; for a new key, write use: NewKey",
-          "le HSM a une clé de ce nom, faite pour une TenantKey disparue (dernière version du {}). Un administrateur "
-          "de la région dit si c'est la même clé, par une entrée dans spec.tenantKeys.returning de la "
-          "SovereignRegion {} : {}, ou use: NewKey pour une autre",
+          "le HSM contient une clé de ce nom, issue d'une TenantKey supprimée (dernière version créée le {}). Un "
+          "administrateur de la région doit décider s'il s'agit de la même clé. Si oui, ajoutez cette entrée à "
+          "spec.tenantKeys.returning de la SovereignRegion {} : {} ; pour une nouvelle clé, indiquez use: NewKey",
           FormatTime(observed.stored_keys.back()->latest().created), observed.rules.region, entry) +
           several,
       nullptr};
@@ -73,7 +74,7 @@ Verdict Active(const KeyObservation& observed, const KeyChoice& choice, Language
   if (stored_key->algorithm != key.algorithm) {
     return {Verdict::Kind::kStalled, "Invalid", "AlgorithmDiffers",
             Say(language, "the former key is {}, but spec.algorithm is {}: create the TenantKey again with {}",
-                "la clé reprise est {}, et spec.algorithm est {} : refaites la TenantKey avec {}",
+                "l'ancienne clé est de type {}, mais spec.algorithm vaut {} : recréez la TenantKey avec {}",
                 ToString(stored_key->algorithm), ToString(key.algorithm), ToString(stored_key->algorithm)),
             nullptr};
   }
@@ -88,18 +89,18 @@ Verdict Active(const KeyObservation& observed, const KeyChoice& choice, Language
                 state == api::VersionState::kRetired ? "spec.minVersion" : "spec.disabledVersions"),
             stored_key};
   }
-  std::string message =
-      Say(language, "version {} is active", "la version {} est utilisée", stored_key->latest().version);
+  std::string message = Say(language, "version {} is active", "la version {} est active", stored_key->latest().version);
   if (const std::int64_t lost = stored_key->latest().version - std::ssize(stored_key->versions); lost > 0)
     message += Say(language, "; the HSM no longer has {} of the older versions",
                    " ; le HSM n'a plus {} des versions antérieures", lost);
   if (!choice.others.empty())
     message +=
         Say(language, "; an admin restored a former key, and the key that it replaced only decrypts and verifies",
-            " ; un administrateur lui a rendu une ancienne clé, et la précédente ne fait que déchiffrer et vérifier");
+            " ; un administrateur a restauré une ancienne clé, et celle qu'elle remplace ne sert plus qu'à déchiffrer "
+            "et à vérifier");
   if (!observed.rules.check_addresses) {
     message += Say(language, "; tokens are accepted from any address (--check-addresses=false)",
-                   " ; les jetons sont acceptés de toute adresse (--check-addresses=false)");
+                   " ; les jetons sont acceptés depuis n'importe quelle adresse (--check-addresses=false)");
   }
   // It still encrypts, so it stays Ready. The reason fails the check local-keys until those versions are back or
   // retired.
@@ -119,10 +120,10 @@ Verdict Behind(const KeyVersions& stored_key, std::int64_t latest_in_status, Lan
           "wrong HSM or an old copy of the token. Connect the key service to the HSM that has all versions; until then "
           "no version is created. If they are permanently lost, create the TenantKey again, and ask an admin of the "
           "region to choose use: FormerKey",
-          "le HSM a cette clé jusqu'à la version {}, et ce statut parle de la version {} : des clés sont perdues, ou "
-          "c'est un autre HSM, ou une ancienne copie du jeton. Donnez au service de clés le HSM qui les a toutes ; "
-          "aucune version n'est faite entre-temps. Si elles sont perdues pour de bon, refaites la TenantKey, et que "
-          "les administrateurs de la région disent use: FormerKey",
+          "le HSM contient cette clé jusqu'à la version {}, mais le statut indique la version {} : des clés ont été "
+          "perdues, ou il s'agit du mauvais HSM ou d'une ancienne copie du jeton. Connectez le service de clés au HSM "
+          "qui contient toutes les versions ; d'ici là, aucune version n'est créée. Si elles sont définitivement "
+          "perdues, recréez la TenantKey et demandez à un administrateur de la région de choisir use: FormerKey",
           last_good, latest_in_status),
       nullptr};
 }
@@ -139,9 +140,10 @@ Verdict KeyMissing(Language language) {
               "the HSM does not have the key that this status names: connect the key service to the HSM or token that "
               "has it, or restore a backup. kubectl rempart key stores shows whether a former store is unavailable. "
               "No other key is created in its place; for a new one, delete the TenantKey and create it again",
-              "le HSM n'a pas la clé dont parle ce statut : donnez au service de clés le HSM, ou le jeton, qui "
-              "l'a. kubectl rempart key stores montre si un ancien magasin est indisponible. Aucune autre clé n'est "
-              "faite à sa place ; pour une nouvelle clé refaites la TenantKey"),
+              "le HSM ne contient pas la clé indiquée dans ce statut : connectez le service de clés au HSM ou au jeton "
+              "qui la contient, ou restaurez une sauvegarde. kubectl rempart key stores indique si un ancien magasin "
+              "de clés est indisponible. Aucune autre clé n'est créée à sa place ; pour en obtenir une nouvelle, "
+              "supprimez la TenantKey et recréez-la"),
           nullptr};
 }
 
@@ -152,9 +154,9 @@ Verdict FormerKeyMissing(const KeyObservation& observed, Language language) {
               "spec.tenantKeys.returning of the SovereignRegion {} says FormerKey, but the HSM has no such key of this "
               "name: restore the HSM. If this is a new key, put this entry first: {{namespace: {}, name: {}, "
               "createdUntil: \"{}\", use: NewKey}}",
-              "spec.tenantKeys.returning de la SovereignRegion {} dit FormerKey, mais le HSM n'a pas une telle clé de "
-              "ce nom : restaurez le HSM. Si c'est une nouvelle clé, mettez en tête : {{namespace: {}, name: {}, "
-              "createdUntil: \"{}\", use: NewKey}}",
+              "spec.tenantKeys.returning de la SovereignRegion {} indique FormerKey, mais le HSM ne contient aucune "
+              "clé correspondante de ce nom : restaurez le HSM. S'il s'agit d'une nouvelle clé, ajoutez cette entrée "
+              "en premier : {{namespace: {}, name: {}, createdUntil: \"{}\", use: NewKey}}",
               observed.rules.region, meta.key.ns, meta.key.name, FormatTime(meta.created)),
           nullptr};
 }
@@ -165,8 +167,9 @@ Verdict CameBack(const KeyChoice& choice, Language language) {
           Say(language,
               "this key was destroyed, but the HSM has it again, probably from a backup; it stays disabled: run "
               "`kubectl rempart key destroy` again, then create the TenantKey again for a new key",
-              "cette clé a été détruite, mais le HSM l'a de nouveau, sans doute par une sauvegarde ; elle reste "
-              "désactivée : relancez `kubectl rempart key destroy`, puis recréez la TenantKey pour une nouvelle clé"),
+              "cette clé a été détruite, mais le HSM la contient de nouveau, sans doute restaurée depuis une "
+              "sauvegarde ; elle reste désactivée : relancez `kubectl rempart key destroy`, puis recréez la TenantKey "
+              "pour une nouvelle clé"),
           choice.behind ? nullptr : choice.versions};
 }
 
@@ -178,8 +181,8 @@ Verdict Disabled(const api::TenantKey& key, const KeyChoice& choice, Language la
             Say(language,
                 "the key was destroyed, but the HSM has it again, probably from a backup; it stays disabled: run "
                 "`kubectl rempart key destroy` again before you delete the TenantKey",
-                "la clé a été détruite, mais le HSM l'a de nouveau, sans doute par une sauvegarde ; elle reste "
-                "désactivée : relancez `kubectl rempart key destroy` avant de supprimer la TenantKey"),
+                "la clé a été détruite, mais le HSM la contient de nouveau, sans doute restaurée depuis une sauvegarde "
+                "; elle reste désactivée : relancez `kubectl rempart key destroy` avant de supprimer la TenantKey"),
             nullptr};
   }
   if (key.destruction_phase == "Destroyed") {
@@ -255,7 +258,7 @@ std::optional<Verdict> EvaluateKey(const KeyObservation& observed, KeyPlan& plan
   if (!key.Usable()) return Verdict{Verdict::Kind::kStalled, "Invalid", "InvalidSpec", key.invalid, nullptr};
   if (!observed.ring_loaded) {
     if (status.latest > 0) return std::nullopt;  // an HSM outage must not rewrite every key's status
-    return Unavailable(Say(language, "the HSM is not connected yet", "le HSM n'a pas encore été joint"), language);
+    return Unavailable(Say(language, "the HSM is not connected yet", "le HSM n'est pas encore connecté"), language);
   }
   const KeyChoice choice = ChooseKeyVersions(key, observed.stored_keys, observed.region.get(), status);
   switch (choice.answer) {
@@ -341,7 +344,7 @@ KeyPlan PlanKey(const KeyObservation& observed, WallTime now) {
   if (region.empty()) {
     const std::string message =
         Say(language, "spec.region is not set, and the namespace {} has no label {}: set one of them",
-            "spec.region n'est pas donné, et l'espace de noms {} n'a pas d'étiquette {} : donnez l'un ou l'autre",
+            "spec.region n'est pas défini, et l'espace de noms {} n'a pas de label {} : définissez l'un des deux",
             observed.key->meta.key.ns, api::kRegionLabel);
     PlanKeyStatus(observed, {Verdict::Kind::kStalled, "Invalid", "NoRegion", message, nullptr}, "", before, now, plan);
     return plan;
@@ -350,7 +353,7 @@ KeyPlan PlanKey(const KeyObservation& observed, WallTime now) {
     if (MemberText(before, "region") != observed.rules.region) return plan;
     const std::string message =
         Say(language, "the key moved to the region {}, whose key service has not written a status yet",
-            "la clé est maintenant de la région {}, dont le service de clés n'a pas encore écrit", region);
+            "la clé est passée dans la région {}, dont le service de clés n'a pas encore écrit de statut", region);
     PlanKeyStatus(observed, {Verdict::Kind::kComing, "Pending", "OtherRegion", message, nullptr}, "", before, now,
                   plan);
     return plan;

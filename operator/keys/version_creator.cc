@@ -164,7 +164,8 @@ Result<api::TenantKeyPtr> VersionCreator::Claim(const api::TenantKey& key, const
     return Fail(std::move(error));
   }
   const std::scoped_lock lock(mutex_);
-  if (!pruned_.try_emplace(key.meta.uid, pending).second) return Fail(Error::Conflict("the version is claimed"));
+  if (!pruned_.try_emplace(key.meta.uid, pending).second)
+    return Fail(Error::Conflict("the version is already being created"));
   return written;
 }
 

@@ -140,7 +140,7 @@ class TokenCheck {
     const auto labels = token_->List(std::string(kCheckPrefix));
     if (!labels) return Fail(labels.error());
     if (*labels == expected) return {};
-    return Fail(Error::Invalid(expected.empty() ? "a destroyed key is back after a new login"
+    return Fail(Error::Invalid(expected.empty() ? "a destroyed key reappeared after a new login"
                                                 : "the key is not listed under its label after a new login"));
   }
 
@@ -167,7 +167,7 @@ class TokenCheck {
     if (!works) (void)CleanUp();  // the last one reports what is left
     if (!works && !required && works.error().reason == kUnsupported)
       return Report({NameOfType(type), Verdict::kLimited, works.error().message});
-    Report(NameOfType(type), works, "created, renamed, used, kept over a new login, destroyed");
+    Report(NameOfType(type), works, "created, renamed, used, still present after a new login, destroyed");
   }
 
   void CheckLabels() {
@@ -175,8 +175,9 @@ class TokenCheck {
         LifeCycle(KeyType::kAes256, {PaddedTrialLabel(kShortLabelBytes, ""), LongTrialLabel(1), LongTrialLabel(2)});
     if (!works) (void)CleanUp();
     Report("labels", works,
-           token_->Limits().short_labels ? "long ones are stored in short form, which takes up to 3 more objects a key"
-                                         : "the longest ones fit");
+           token_->Limits().short_labels
+               ? "long ones are stored in short form, which takes up to 3 more objects per key"
+               : "the longest ones fit");
   }
 
   Status EncryptInParallel(const std::string& label) {
@@ -201,7 +202,7 @@ class TokenCheck {
     if (!works) return Report("sessions", works, "");
     const int sessions = token_->Limits().sessions;
     if (sessions == 0) {
-      Report("sessions", works, "parallel calls work; the token names no limit");
+      Report("sessions", works, "parallel calls work; the HSM token reports no session limit");
     } else {
       Report({"sessions", sessions < kAdvisedSessions ? Verdict::kLimited : Verdict::kWorks,
               fmt::format("the token allows {}{}; if replicas share them, divide them with --hsm-sessions", sessions,
@@ -213,8 +214,9 @@ class TokenCheck {
     const auto sealed = token_->Encrypt(label, text, "");
     const auto opened = sealed ? token_->Decrypt(label, *sealed, "") : sealed;
     if (!opened) return Report({"large texts", Verdict::kLimited, "1 MiB fails: " + opened.error().message});
-    Report("large texts", *opened == text ? Status() : Fail(Error::Invalid("1 MiB decrypts to another text")),
-           "1 MiB is encrypted at once");
+    Report("large texts",
+           *opened == text ? Status() : Fail(Error::Invalid("1 MiB does not decrypt to the original plaintext")),
+           "1 MiB is encrypted in one call");
   }
 
   void CheckSpeed() {

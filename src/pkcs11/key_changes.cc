@@ -81,7 +81,7 @@ Answer<void> KeyTable::StageRsa(Lane& lane, const std::string& label, KeyType ty
   const std::scoped_lock lock(changing_);
   if (given_up) {
     DestroyPair(*s, *made);
-    return Decline(Error::Transient("the RSA key was generated too late"));
+    return Decline(Error::Transient("the RSA key generation timed out"));
   }
   const std::scoped_lock listing(mutex_);
   listed_[label] = *made;

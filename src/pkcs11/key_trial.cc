@@ -17,7 +17,7 @@ Status Demand(bool holds, const char* otherwise) { return holds ? Status() : Fai
 
 Status DemandSameKey(std::string& proof, const std::string& now) {
   if (proof.empty()) proof = now;
-  return Demand(proof == now, "the label has another key than before");
+  return Demand(proof == now, "the label now refers to a different key");
 }
 
 Status DemandRejected(const Result<std::string>& opened, const char* otherwise) {
@@ -34,7 +34,7 @@ Status TryOutAes(Token& token, const std::string& label, std::string& proof) {
   if (proof.empty()) proof = *sealed;
   const auto opened = token.Decrypt(label, proof, associated);
   if (!opened) return Fail(opened.error());
-  if (*opened != kTrialText) return Fail(Error::Invalid("the HSM decrypts to another text"));
+  if (*opened != kTrialText) return Fail(Error::Invalid("the HSM does not decrypt to the original plaintext"));
   std::string changed = proof, other = associated;
   changed[kIvBytes] = static_cast<char>(changed[kIvBytes] ^ 1);
   other.back() = 'b';
@@ -49,7 +49,7 @@ Status TryOutHmac(Token& token, const std::string& label, std::string& proof) {
     const auto hmac = token.Hmac(label, hash, kTrialText);
     const auto other = hmac ? token.Hmac(label, hash, "another text") : hmac;
     if (!other) return Fail(other.error());
-    if (*hmac == *other) return Fail(Error::Invalid("two texts have the same HMAC"));
+    if (*hmac == *other) return Fail(Error::Invalid("two different inputs have the same HMAC"));
     all += *hmac;
   }
   return DemandSameKey(proof, all);

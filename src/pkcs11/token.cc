@@ -199,7 +199,7 @@ class ModuleToken final : public Token {
     if (Status fits = CheckLabel(label); !fits) return fits;
     const bool rsa = RsaBits(type) != 0;
     if (rsa && label.size() > kShortLabelBytes)
-      return Fail(Error::Invalid("an RSA key is staged under a label of at most 127 bytes"));
+      return Fail(Error::Invalid("the label of a staged RSA key must have at most 127 bytes"));
     if (Status free = CheckSessionsFor(type); !free) return free;
     const auto stage = [&engine = *engine_, label, type](Lane& lane) { return engine.keys.Stage(lane, label, type); };
     return NoteRoom(LargeNeed(label, RsaBits(type)), rsa ? StageRsa(label, type) : Ask<void>(stage, false));

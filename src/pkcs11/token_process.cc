@@ -176,7 +176,9 @@ class ProcessToken final : public Token {
   Result<std::string> PublicKey(const std::string& label) override { return Ask({"public-key", label}); }
 
  private:
-  static std::unexpected<Error> CreatesNothing() { return Fail(Error::Internal("this token only serves its keys")); }
+  static std::unexpected<Error> CreatesNothing() {
+    return Fail(Error::Internal("this HSM token serves only its existing keys, and cannot create or rename any"));
+  }
 
   // Returns an errno.
   int Spawn(std::vector<std::string>& command) {

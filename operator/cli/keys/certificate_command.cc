@@ -75,7 +75,7 @@ CommandResult OutputCertificate(const DestructionArguments& arguments, const std
     return Unusable("the stored certificate is damaged: " + Printable(certificate.error().message, 512));
   const keys::DestroyedKey& key = certificate->key;
   if (key.ns != arguments.ns || key.name != arguments.name)
-    return Unusable("the stored certificate is about another key: " + Printable(key.ns + "/" + key.name, 256));
+    return Unusable("the stored certificate is for a different key: " + Printable(key.ns + "/" + key.name, 256));
   if (arguments.file.empty() || arguments.file == "-") return {text + "\n", std::move(notes)};
   if (const Status saved = SaveCertificate(arguments.file, text + "\n"); !saved)
     return Unusable("--out: " + saved.error().message);
@@ -91,7 +91,7 @@ std::string WhyNoCertificate(const KeyToDestroy& key) {
   if (!key.progress.certificate.empty())
     return "its certificate is for the request " + Printable(CertifiedRequest(key.progress), 64);
   if (key.progress.phase == "Destroyed")
-    return "it does not fit into the TenantKey's status: an admin of the region can get it with this command";
+    return "it is too large for the TenantKey's status: an admin of the region can get it with this command";
   return fmt::format("its destruction is {}: {}", Printable(key.progress.phase, 64),
                      Printable(key.progress.message, 1024));
 }

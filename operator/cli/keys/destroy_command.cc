@@ -58,14 +58,15 @@ class KeyDestroyer {
     if (IsRequestSpent() || IsCancelledBefore()) return Refused(Printable(key_.progress.message, 1024));
     if (key_.deleting) return Refused("the TenantKey is being deleted, which cancels the request");
     if (key_.request.key_uid != key_.key_uid)
-      return Refused("the request names another key than the one in use: the tenant must run `" + Command() +
+      return Refused("the request names a different key from the one in use: the tenant must run `" + Command() +
                      "` again");
 
     const auto before = GetDestructionApproval(deps_.api, key_);
     if (!before && before.error().kind != ErrorKind::kNotFound) return Unusable(before.error().message);
     if (before && (before->tenant_key_uid != key_.uid || before->key_uid != key_.key_uid)) {
-      return Refused(fmt::format("the KeyDestruction {} is about another key: the tenant must cancel and request again",
-                                 Shown(before->name)));
+      return Refused(
+          fmt::format("the KeyDestruction {} is for a different key: the tenant must cancel and request again",
+                      Shown(before->name)));
     }
     if (before && before->phase != "Suspended" && before->phase != "Cancelled") {
       deps_.show(fmt::format("{} has already approved this.\n", Shown(before->approved_by)));
@@ -170,7 +171,7 @@ class KeyDestroyer {
     if (IsPastCancelling(progress.phase)) return DestroyedText(progress.phase);
     if (IsCancelledBefore()) return fmt::format("Suspended: {}.\n", Printable(progress.message, 1024));
     if (progress.phase == "Scheduled") return ScheduledText(progress.destroy_after);
-    std::string text = fmt::format("The key {} is disabled, and not destroyed{}.\n", Name(),
+    std::string text = fmt::format("The key {} is disabled, and has not been destroyed{}.\n", Name(),
                                    progress.destroyed_at.empty() ? "" : " again yet");
     if (const std::string problem = ServiceProblem(); !problem.empty())
       text += fmt::format("The key service reports: {}.\n", problem);

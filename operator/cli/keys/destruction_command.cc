@@ -14,7 +14,7 @@ CLI::App* AddDestructionAction(CLI::App& key, DestructionArguments& arguments, D
 
 void AddDestroyedKeyName(CLI::App& command, DestructionArguments& arguments) {
   command.add_option("NAME", arguments.name, "Name of the TenantKey")->required();
-  AddNamespaceFlag(command, arguments.ns, "Its namespace; default the context's");
+  AddNamespaceFlag(command, arguments.ns, "Its namespace; defaults to the context's namespace");
 }
 
 void AddDestroy(CLI::App& key, DestructionArguments& arguments) {
@@ -64,7 +64,7 @@ void AddVerifyCertificate(CLI::App& key, DestructionArguments& arguments) {
                                       "verify-certificate", "Verify a certificate of destruction, offline");
   verify->footer(
       "Needs no cluster. Get the public key from the region's admins, separately from the certificate.\n"
-      "Exit status: 0 proven, 1 not proven, 2 unknown.\n\n"
+      "Exit status: 0 verified (\"proven\"), 1 verification failed (\"not proven\"), 2 unknown.\n\n"
       "  kubectl rempart key verify-certificate payments.json --key ledger.pub.pem --ledger export/");
   verify->add_option("FILE", arguments.file, "File that `key certificate` wrote")->required();
   verify

@@ -66,7 +66,7 @@ std::string ReasonForOtherName(const std::string& file, const keys::TokenBackup&
   if (backup.missing.empty()) return "";
   return ListKeysUnder(fmt::format("error: {} was not written, because the backup lacks keys", file), backup.missing) +
          "Keep your earlier backups. To recover lost keys, restore one with `kubectl rempart key restore`.\n"
-         "To give them up, see RempartKeysMissing in docs/troubleshooting.md.\n";
+         "To accept their loss, see RempartKeysMissing in docs/troubleshooting.md.\n";
 }
 
 CommandResult TakeBackup(const KeyArguments& arguments, KeyServiceClient& client) {
@@ -172,7 +172,7 @@ CommandResult MoveReplacedTokens(const std::string& folder, bool dry_run, KeySer
       return {output, "error: " + moved.error().message + "\n", 2};
     output += fmt::format("wrote {}/{}\n", folder, TextOrEmpty(name));
   }
-  return {output + "The key service's volume has no replaced token.\n"};
+  return {output + "The key service's volume has no replaced HSM token.\n"};
 }
 
 // Returns one label of each key that the certificates name, one a line.
@@ -209,7 +209,7 @@ CommandResult PreviewRestore(const KeyArguments& arguments, const BackupFile& ba
   if (!destroyed.empty())
     text += fmt::format("Keys to record as destroyed: {}.\n", std::ranges::count(destroyed, '\n'));
   return {text +
-          "Dry run: the key service was not called. To try a backup, run: kubectl rempart key backup --verify FILE\n"};
+          "Dry run: the key service was not called. To test a backup, run: kubectl rempart key backup --verify FILE\n"};
 }
 
 CommandResult DescribeRestore(const std::string& what, const Json& answer) {
@@ -244,11 +244,13 @@ void AddBackupOptions(CLI::App& command, KeyArguments& arguments) {
       ->type_name("FILE")
       ->excludes(out, force);
   command
-      .add_flag("--replaced", arguments.replaced,
-                "Instead, move the tokens that restores replaced from the service's volume to the folder --out")
+      .add_flag(
+          "--replaced", arguments.replaced,
+          "Instead, move the HSM tokens that were replaced by restores from the service's volume to the --out folder")
       ->needs(out)
       ->excludes(force);
-  AddDryRunFlag(command, arguments.dry_run, "With --replaced: list the tokens, and move none")->needs("--replaced");
+  AddDryRunFlag(command, arguments.dry_run, "With --replaced: list the HSM tokens without moving them")
+      ->needs("--replaced");
   command.footer(
       "Exit status: 0 the backup has every key, 1 it lacks keys (a new one is then written under another name),\n"
       "2 it was not written, or does not open.");
@@ -256,9 +258,9 @@ void AddBackupOptions(CLI::App& command, KeyArguments& arguments) {
 
 void AddRestoreOptions(CLI::App& command, KeyArguments& arguments) {
   auto* file = command.add_option("FILE", arguments.file, "File that `key backup` wrote");
-  command.add_flag(
-      "--force", arguments.force,
-      "Replace a token that does not open, or whose keys are all in the backup; undo even if keys stop working");
+  command.add_flag("--force", arguments.force,
+                   "Replace an HSM token that cannot be opened, or whose keys are all in the backup. With --undo: roll "
+                   "back even if keys stop working");
   command
       .add_option("--destroyed", arguments.certificates,
                   "Certificates of keys that were destroyed after the backup, for a cluster that lacks their "

@@ -21,14 +21,14 @@ CLI::App* AddKeyCommand(CLI::App& app, KeyArguments& arguments) {
   const auto add_for_key = [&](const char* name, const char* about) {
     auto* command = add(name, about);
     command->add_option("NAME", arguments.key, "Name of the TenantKey")->required();
-    AddNamespaceFlag(*command, arguments.ns, "Its namespace; default the context's");
+    AddNamespaceFlag(*command, arguments.ns, "Its namespace; defaults to the context's namespace");
     return command;
   };
   auto* list = add("list", "List TenantKeys, with their last use and next rotation");
-  AddNamespaceFlag(*list, arguments.ns, "Their namespace; default the context's");
+  AddNamespaceFlag(*list, arguments.ns, "Their namespace; defaults to the context's namespace");
   AddAllNamespacesFlag(*list, arguments.all_namespaces, "List those of all namespaces");
   list->add_flag("--deleted", arguments.deleted,
-                 "Instead, list the keys that no TenantKey uses, also of deleted namespaces; for admins");
+                 "Instead, list the keys that no TenantKey uses, including those of deleted namespaces; for admins");
   auto* describe = add_for_key("describe", "Show a TenantKey's versions, and when each was last used");
   auto* rotate = add_for_key("rotate", "Create a new version of a TenantKey");
   auto* retire = add_for_key("retire", "Deny the use of old versions; they stay in the HSM");
@@ -85,7 +85,7 @@ CommandResult RunKeyCommand(const KeyArguments& arguments, const KeyCommandDeps&
   if (arguments.action == "describe") return DescribeKey(arguments, deps);
   if (arguments.action != "backup" && arguments.action != "restore") return ChangeKeyVersions(arguments, deps);
   if (arguments.service.addresses.size() > 1 && (!arguments.file.empty() || arguments.certificates.empty()))
-    return Unusable("--address: give one; the embedded SoftHSM has one replica");
+    return Unusable("--address: give only one address; the embedded SoftHSM has one replica");
   return arguments.action == "restore" ? RestoreKeys(arguments, deps) : BackUpKeys(arguments, deps);
 }
 

@@ -40,10 +40,11 @@ void AddServiceOptions(CLI::App& command, ServiceArguments& arguments) {
   command.add_option("--service-account", arguments.account,
                      "[NAMESPACE/]NAME of the service account to request a token for; default SERVICE-admin, and "
                      "for `key uses` the namespace's default");
-  auto* address = command
-                      .add_option("--address", arguments.addresses,
-                                  "https://HOST:PORT of a replica, instead of the API server's proxy; one for each")
-                      ->allow_extra_args(false);
+  auto* address =
+      command
+          .add_option("--address", arguments.addresses,
+                      "https://HOST:PORT of a replica, instead of the API server's proxy; repeat it for each replica")
+          ->allow_extra_args(false);
   command.add_option("--ca-file", arguments.ca_file, "CA certificate for --address; default the system's")
       ->needs(address);
 }
@@ -182,7 +183,7 @@ CommandResult KeyServiceClient::ForEachReplica(const std::function<Status(Replic
     for (const int replica : wanted) visit_pod(replica);
   }
   for (const int replica : wanted) {
-    const auto at = visited.try_emplace(replica, Fail(Error::NotFound("no --address reached it"))).first;
+    const auto at = visited.try_emplace(replica, Fail(Error::NotFound("not reachable at any --address"))).first;
     if (!at->second) errors += fmt::format("error: replica {}: {}\n", replica, at->second.error().message);
   }
   if (errors.empty()) return {};

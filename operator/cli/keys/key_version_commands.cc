@@ -51,8 +51,8 @@ std::string RecentUseWarning(const Json& key, std::int64_t from, std::int64_t to
     const Json& version = ValueAt(entry, {"version"});
     const auto used = ParseTime(MemberText(entry, "lastUsed"));
     if (version >= from && version <= to && used && now - *used < kRecentUse && !entry.contains("state"))
-      warning += fmt::format("warning: version {} was last used at {}; what still needs it fails now\n", version.dump(),
-                             FormatTime(*used));
+      warning += fmt::format("warning: version {} was last used at {}; requests that still need it now fail\n",
+                             version.dump(), FormatTime(*used));
   }
   return warning;
 }

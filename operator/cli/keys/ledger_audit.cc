@@ -46,7 +46,8 @@ void NoteMissingFormer(const std::vector<keys::LedgerCopy>& copies, int replica,
 void NameOtherReplicas(const LedgerInventory& inventory, int only, LedgerAudit& audit) {
   const auto skip = [&](const std::string& path, std::optional<int> replica) {
     if (replica.value_or(only) == only) return;
-    audit.others.push_back({path, replica, OtherFile::State::kSkipped, fmt::format("is not of replica {}", only)});
+    audit.others.push_back(
+        {path, replica, OtherFile::State::kSkipped, fmt::format("does not belong to replica {}", only)});
   };
   keys::LedgerVerdict& verdict = audit.current.ledgers.begin()->second;
   // Records, not folders, say whose a segment is.

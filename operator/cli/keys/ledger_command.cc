@@ -181,8 +181,8 @@ CLI::App* AddLedgerCommand(CLI::App& app, LedgerArguments& arguments) {
   verify->footer(
       "Works offline, without a cluster or an HSM. Prints the last signed record and its time, or the first invalid "
       "record.\n"
-      "Every file in a folder is verified or named, former ledgers too.\n"
-      "Exit status: 0 proven, 1 not proven, 2 unknown.\n\n"
+      "Every file in a folder is verified or listed in the output, including former ledgers.\n"
+      "Exit status: 0 verified (\"proven\"), 1 verification failed (\"not proven\"), 2 unknown.\n\n"
       "  kubectl rempart ledger verify ledger/ --key ledger.pub.pem\n"
       "  kubectl rempart ledger verify export/ --key public-keys/\n"
       "  zcat ledger-*.jsonl.gz | kubectl rempart ledger verify - --key ledger.pub.pem\n\n"

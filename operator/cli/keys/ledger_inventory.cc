@@ -283,8 +283,8 @@ class InventoryTaker {
     if (MayHaveRecords(file.path))
       return set(kUnknown, "may have records that were not verified: verify it alone, and move it out of the folder");
     if (!name.ends_with(".pem")) return set(kSkipped, "is not part of a ledger");
-    if (IsGivenKey(file.path)) return set(kVerified, "is a key of --key");
-    set(kSkipped, "is not a key of --key, and was not used");
+    if (IsGivenKey(file.path)) return set(kVerified, "is one of the keys given with --key");
+    set(kSkipped, "is not one of the keys given with --key, and was not used");
   }
 
   const std::vector<crypto::PublicKey>& public_keys_;

@@ -64,7 +64,7 @@ std::vector<std::string> KeysLostByReplacing(const TokenBackup& existing, const 
     return FirstLines(std::move(lost));
   }
   if (existing.inventory && !existing.inventory->keys.empty())
-    return {"possibly all: the key service could not list its keys, so the token may be damaged"};
+    return {"possibly all keys: the key service could not list its keys, so the token may be damaged"};
   for (const auto& [name, content] : existing.files) {
     if (!IsTokenObject(name, content)) continue;
     const auto kept = replacement.files.find(name);

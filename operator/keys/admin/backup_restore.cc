@@ -127,7 +127,7 @@ Result<std::optional<BackupReport>> BackupService::Restore(const BackupPiece& pi
   }
   restored_ = true;
   if (const Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, report->labels); !noted)
-    log::Warn("cannot note which keys the restored backup has", {{"error", noted.error()}});
+    log::Warn("cannot record which keys the restored backup contains", {{"error", noted.error()}});
   return *std::move(report);
 }
 

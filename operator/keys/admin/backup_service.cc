@@ -125,8 +125,9 @@ Result<std::string> BackupService::Take(bool force, const Progress& progress) {
     backup->missing = {"possibly all keys: " + opened.error().message};
   }
   if (!force && !backup->missing.empty()) {
-    return Fail(Error::Conflict("the backup would lack keys (" + NameSome(backup->missing) +
-                                "): keep your earlier backups. The current plugin saves the other keys"));
+    return Fail(
+        Error::Conflict("the backup would lack keys (" + NameSome(backup->missing) +
+                        "): keep your earlier backups. Upgrade the kubectl plugin to back up the remaining keys"));
   }
   auto bytes = EncodeBackup(*backup);
   if (bytes && opened) taken_.emplace_back(crypto::Sha256Hex(*bytes), opened->labels);
@@ -137,7 +138,8 @@ Result<std::string> BackupService::Take(bool force, const Progress& progress) {
 Status BackupService::NoteSaved(const std::string& sha256) {
   const std::scoped_lock lock(mutex_);
   const auto found = std::ranges::find(taken_, sha256, [](const auto& one) { return one.first; });
-  if (found == taken_.end()) return Fail(Error::Conflict("sha256: this process has taken no such backup"));
+  if (found == taken_.end())
+    return Fail(Error::Conflict("sha256: this key service process has not created a backup with this checksum"));
   return AddToLabelFile(options_.state_dir + kBackedUpKeysFile, found->second);
 }
 
@@ -145,7 +147,8 @@ Status BackupService::NoteSaved(const std::string& sha256) {
 Result<std::optional<std::string>> BackupService::Receive(const BackupPiece& piece) {
   if (piece.size > kMaxBackupBytes || piece.offset > piece.size || piece.bytes.size() > piece.size - piece.offset) {
     return Fail(Error::Invalid(
-        fmt::format("size: a backup has at most {} MiB, and each piece lies within it", kMaxBackupBytes >> 20U)));
+        fmt::format("size: a backup must be at most {} MiB, and each uploaded chunk must be within its size",
+                    kMaxBackupBytes >> 20U)));
   }
   if (piece.offset == 0) {
     upload_.clear();
@@ -164,9 +167,9 @@ Result<std::optional<std::string>> BackupService::Receive(const BackupPiece& pie
 Result<TokenBackup> BackupService::Decode(std::string_view bytes) const {
   auto backup = DecodeBackup(bytes);
   if (!backup || backup->region == options_.region) return backup;
-  return Fail(Error::Invalid(
-      fmt::format("the backup is of the region {}, but this service has {}: install it with the backup's --region",
-                  Printable(backup->region, 100), options_.region)));
+  return Fail(Error::Invalid(fmt::format(
+      "the backup is from the region {}, but this key service serves {}: install it with the backup's --region",
+      Printable(backup->region, 100), options_.region)));
 }
 
 ExpectedKeys BackupService::ExpectedWith(const TokenBackup& backup) const {
@@ -187,7 +190,7 @@ BackupReport BackupService::Examine(std::string_view bytes, const TokenBackup& b
   // In a new cluster, no TenantKey shows what is needed yet.
   for (const std::string& text : backup.missing | std::views::take(kMaxReportedFromBackup)) {
     if (std::ranges::find(report.missing, text) == report.missing.end())
-      report.missing.push_back(Printable(text, 400) + " (when it was taken)");
+      report.missing.push_back(Printable(text, 400) + " (already missing at backup time)");
   }
   return report;
 }

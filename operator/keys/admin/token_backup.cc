@@ -168,7 +168,7 @@ Result<std::string> EncodeBackup(const TokenBackup& backup) {
   auto bytes = zstd::Compress(text);
   if (files > kMaxTokenFiles || text.size() > kMaxBackupJson || (bytes && bytes->size() > kMaxBackupBytes))
     return Fail(
-        Error::Invalid(fmt::format("the backup is above {} MiB: use a volume snapshot", kMaxBackupBytes >> 20U)));
+        Error::Invalid(fmt::format("the backup is larger than {} MiB: use a volume snapshot", kMaxBackupBytes >> 20U)));
   return bytes;
 }
 

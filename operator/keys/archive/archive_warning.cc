@@ -24,7 +24,7 @@ constexpr std::array kBucketFixes{
     BucketFix{s3::kNoCredentials,
               "put access-key-id and secret-access-key into the Secret of --archive-credentials-dir"},
     BucketFix{s3::kNoAnswer, "check --archive-url, --archive-ca-file, and that NetworkPolicies allow the connection"},
-    BucketFix{kObjectDiffers, "find out what changes its objects, and give --archive-url a new prefix"},
+    BucketFix{kObjectDiffers, "find out what modifies the bucket's objects, and give --archive-url a new prefix"},
     BucketFix{"InvalidAccessKeyId", kFixCredentials},
     BucketFix{"SignatureDoesNotMatch", kFixCredentials},
     BucketFix{"ExpiredToken", kFixCredentials},

@@ -329,7 +329,7 @@ Status Archiver::CheckBucket(const std::stop_token& stop) {
   const auto kept = CheckBucketTakesWrites(*options_.bucket, object, unused, file.content(), stop);
   if (!kept) return Fail(kept.error());
   if (*kept) {
-    log::Warn("the bucket stored a trial upload with a wrong Content-MD5; checking writes only once a day");
+    log::Warn("the bucket stored a test upload with a wrong Content-MD5; checking writes only once a day");
     next_write_check_ = clock_.Mono() + kStoredCheckEvery;
   }
   return {};

@@ -99,8 +99,9 @@ Status CheckAsLastSegment(const ArchiveFolder& folder, const ArchiveFile& copy, 
   if (!listing) return Fail(std::move(listing).error());
   std::vector<StoredSegment>& segments = listing->segments;
   if (!segments.empty() && segments.back().first > check.first) {
-    return Fail(Error::Invalid(
-        "no later segment continues the copy: restore those first; otherwise it is incomplete, or of another ledger"));
+    return Fail(
+        Error::Invalid("no later segment continues the copy: restore those first; otherwise it is incomplete, or "
+                       "belongs to another ledger"));
   }
   if (!segments.empty() && segments.back().first == check.first) {
     const auto present = folder.OpenFile(segments.back().name);
@@ -119,7 +120,7 @@ Status CheckAsLastSegment(const ArchiveFolder& folder, const ArchiveFile& copy, 
   const SegmentCheck earlier = CheckStored(*before);
   if (force || !IsIntact(earlier) || earlier.hash == check.before) return {};
   return Fail(Error::Invalid(fmt::format(
-      "the copy does not follow {}: restore the segments between them first; otherwise it is of another ledger",
+      "the copy does not follow {}: restore the segments between them first; otherwise it belongs to another ledger",
       before->path())));
 }
 

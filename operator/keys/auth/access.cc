@@ -42,19 +42,20 @@ std::string OperationsOf(const api::TenantKey& key) {
 Refusal NodeOutside(const AccessSnapshot& snapshot, const std::string& region) {
   const std::string& node = snapshot.pod->node;
   if (node.empty()) {
-    return Refuse(
-        Reason::kNodeOutside,
-        Error::Denied(Say(snapshot.language, "the pod {} is not scheduled on a node yet: try again when it runs",
-                          "le pod {} n'est encore sur aucun nœud : réessayez quand il s'exécutera",
-                          snapshot.pod->meta.key.ToString())));
+    return Refuse(Reason::kNodeOutside,
+                  Error::Denied(Say(
+                      snapshot.language, "the pod {} is not scheduled on a node yet: try again when it runs",
+                      "le pod {} n'est pas encore planifié sur un nœud : réessayez quand il sera en cours d'exécution",
+                      snapshot.pod->meta.key.ToString())));
   }
-  return Refuse(Reason::kNodeOutside,
-                Error::Denied(Say(snapshot.language,
-                                  "the pod's node {} is not in the region {}, and keys can be used only from the "
-                                  "region's nodes; `kubectl get sr {} -o yaml` shows why the node is outside",
-                                  "le nœud {} du pod n'est pas dans la région {} à présent : ses clés ne s'utilisent "
-                                  "que sur ses nœuds ; `kubectl get sr {} -o yaml` dit pourquoi le nœud est dehors",
-                                  node, region, region)));
+  return Refuse(
+      Reason::kNodeOutside,
+      Error::Denied(Say(snapshot.language,
+                        "the pod's node {} is not in the region {}, and keys can be used only from the "
+                        "region's nodes; `kubectl get sr {} -o yaml` shows why the node is outside",
+                        "le nœud {} du pod n'est pas dans la région {}, et les clés ne sont utilisables que depuis les "
+                        "nœuds de la région ; `kubectl get sr {} -o yaml` indique pourquoi le nœud en est exclu",
+                        node, region, region)));
 }
 
 }  // namespace
@@ -156,8 +157,8 @@ std::optional<Refusal> EvaluateSession(const Session& session, const Caller& cal
         Error::Denied(Say(snapshot.language,
                           "the request names the namespace {}, but its token belongs to a pod in {}: a pod can use "
                           "only the keys of its own namespace; omit the namespace",
-                          "la requête nomme l'espace de noms {}, mais son jeton est celui d'un pod de {} : un "
-                          "pod n'utilise que les clés de son propre espace de noms ; ne nommez pas d'espace",
+                          "la requête indique l'espace de noms {}, mais son jeton appartient à un pod de {} : un pod "
+                          "ne peut utiliser que les clés de son propre espace de noms ; omettez l'espace de noms",
                           Named(caller.ns), session.ns)));
   }
   const std::string pod = session.ns + "/" + session.pod;
@@ -171,7 +172,7 @@ std::optional<Refusal> EvaluateSession(const Session& session, const Caller& cal
   if (!same_pod) {
     return Refuse(Reason::kPodGone,
                   Error::Denied(Say(snapshot.language, "the pod {} has exited or was replaced: log in again",
-                                    "le pod {} est terminé ou c'en est un autre : reconnectez-vous", pod)));
+                                    "le pod {} est terminé ou a été remplacé : reconnectez-vous", pod)));
   }
   if (snapshot.pod->deletion && snapshot.now - kDeletionLeeway > *snapshot.pod->deletion) {
     return Refuse(Reason::kPodGone,
@@ -183,7 +184,7 @@ std::optional<Refusal> EvaluateSession(const Session& session, const Caller& cal
     return Refuse(
         Reason::kOtherAccount,
         Error::Denied(Say(snapshot.language, "the pod {} does not run as the service account {}: log in again",
-                          "le pod {} ne s'exécute pas sous le compte {} : reconnectez-vous", pod,
+                          "le pod {} ne s'exécute pas avec le compte de service {} : reconnectez-vous", pod,
                           session.service_account)));
   }
   if (rules.check_addresses && !HasAddress(*snapshot.pod, caller.peer)) {
@@ -193,9 +194,8 @@ std::optional<Refusal> EvaluateSession(const Session& session, const Caller& cal
             Say(snapshot.language,
                 "the request comes from {}, which is not an address of the pod {}: only that pod may use its token. If "
                 "the network hides pod addresses (SNAT), run the key service with --check-addresses=false",
-                "la requête vient de {}, qui n'est pas une adresse du pod {} : seul le pod même "
-                "utilise son jeton. Si le réseau cache les adresses des pods, le service de clés "
-                "prend --check-addresses=false",
+                "la requête vient de {}, qui n'est pas une adresse du pod {} : seul ce pod peut utiliser son jeton. Si "
+                "le réseau masque les adresses des pods (SNAT), lancez le service de clés avec --check-addresses=false",
                 Named(caller.peer), pod)));
   }
   return std::nullopt;
@@ -220,13 +220,13 @@ std::optional<Refusal> EvaluateUnreportedAddress(const AccessSnapshot& snapshot,
                 name)
           : Say(snapshot.language,
                 "the login comes from {}, which is not in status.podIPs of the pod {}: try again, since the kubelet "
-                "reports a new address only after the pod has restarted. If this lasts, the token is another pod's, "
-                "or the network hides pod addresses (SNAT): in that case, run the key service with "
+                "reports a new address only after the pod has restarted. If the error persists, the token is another "
+                "pod's, or the network hides pod addresses (SNAT): in that case, run the key service with "
                 "--check-addresses=false",
                 "la connexion vient de {}, qui n'est pas dans status.podIPs du pod {} : réessayez, car le kubelet ne "
-                "publie une nouvelle adresse qu'après le redémarrage du pod. Si cela dure, le jeton est celui d'un "
-                "autre pod, ou le réseau cache les adresses des pods (SNAT) : dans ce cas, lancez le service de clés "
-                "avec --check-addresses=false",
+                "publie une nouvelle adresse qu'après le redémarrage du pod. Si l'erreur persiste, le jeton appartient "
+                "à un autre pod, ou le réseau masque les adresses des pods (SNAT) : dans ce cas, lancez le service de "
+                "clés avec --check-addresses=false",
                 Named(peer), name));
   error.retry_after = kRetryLoginAfter;
   return Refuse(Reason::kOtherAddress, std::move(error));
@@ -285,7 +285,7 @@ std::optional<Refusal> EvaluateUse(const Session& session, const std::string& na
     return Refuse(
         Reason::kNoRegion,
         Error::Denied(Say(language, "neither the TenantKey {} nor its namespace names a region: set spec.region",
-                          "ni la TenantKey {} ni son espace de noms ne nomment de région : donnez spec.region",
+                          "ni la TenantKey {} ni son espace de noms n'indiquent de région : définissez spec.region",
                           full_name)));
   }
   if (region != rules.region) {
@@ -293,8 +293,8 @@ std::optional<Refusal> EvaluateUse(const Session& session, const std::string& na
                   Error::Denied(Say(language,
                                     "the TenantKey {} belongs to the region {}, but this key service serves {}: use "
                                     "the other region's key service",
-                                    "la TenantKey {} est de la région {}, et ce service a les clés de {} : demandez à "
-                                    "celui de l'autre région",
+                                    "la TenantKey {} appartient à la région {}, mais ce service de clés dessert {} : "
+                                    "utilisez le service de clés de l'autre région",
                                     full_name, region, rules.region)));
   }
   if (!snapshot.node || (snapshot.node->region != region && !snapshot.AllowedByPause(region)))
@@ -310,8 +310,7 @@ std::optional<Refusal> EvaluateUse(const Session& session, const std::string& na
     return Refuse(Reason::kNotAllowed,
                   Error::Denied(Say(
                       language, "the TenantKey {} does not allow the pod {}: to grant access, add {{{}}} to spec.allow",
-                      "la TenantKey {} n'autorise pas le pod {} : si elle le doit, ajoutez {{{}}} à "
-                      "spec.allow",
+                      "la TenantKey {} n'autorise pas le pod {} : pour lui donner accès, ajoutez {{{}}} à spec.allow",
                       full_name, snapshot.pod->meta.key.name, who)));
   }
   for (const api::KeyOperation need : needs) {
@@ -320,8 +319,7 @@ std::optional<Refusal> EvaluateUse(const Session& session, const std::string& na
         Reason::kWrongOperation,
         Error::Invalid(Say(
             language, "the TenantKey {} does not allow {} (spec.operations: {}): add the operation, or use another key",
-            "la TenantKey {} ne sert pas à {} (spec.operations : {}) : ajoutez-le, ou utilisez "
-            "une autre clé",
+            "la TenantKey {} n'autorise pas {} (spec.operations : {}) : ajoutez l'opération, ou utilisez une autre clé",
             full_name, ToString(need), OperationsOf(key))));
   }
   return std::nullopt;

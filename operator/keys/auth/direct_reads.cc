@@ -43,7 +43,7 @@ Result<DirectReads::Reading> DirectReads::Read(const Source<T>& source, const ku
     return Fail(CannotConfirm(source.resource, key, why));
   };
   const MonoTime asked = clock_.Mono();
-  if (asked >= deadline) return Fail(CannotConfirm(source.resource, key, "the request's time is up"));
+  if (asked >= deadline) return Fail(CannotConfirm(source.resource, key, "the request timed out"));
   const std::uint64_t seen = source.store.seen();
   kube::Api::Call call;
   call.method = "GET";
@@ -74,10 +74,11 @@ Result<std::shared_ptr<const T>> DirectReads::Get(const Source<T>& source, const
   const std::string name = source.resource.Path(key.ns, key.name);
   std::optional<Reading> reading = Kept(name, terms.not_before);
   if (!reading && !terms.may_read) {
-    return Fail(TooManyRequests(fmt::format("too many requests of the namespace {} need a check with the API server "
-                                            "(the limit is {} a second): try again",
-                                            terms.ns, kPerSecond),
-                                std::chrono::seconds(1)));
+    return Fail(TooManyRequests(
+        fmt::format(
+            "too many requests from the namespace {} need an API server lookup (the limit is {} a second): try again",
+            terms.ns, kPerSecond),
+        std::chrono::seconds(1)));
   }
   if (!reading) {
     auto turn = turns_.Acquire(terms.ns, terms.deadline - clock_.Mono());

@@ -68,7 +68,7 @@ Result<bool> LoginKeys::Has(const std::string& id) {
       (void)Search(lock, false);  // the next round reads last_search_
       next_search_ = clock_.Mono() + kKeySearchInterval;
     } else if (now >= deadline) {
-      return Fail(Error::Transient("the HSM's search for the token's login key has not finished: try again"));
+      return Fail(Error::Transient("the HSM lookup of the session token's login key has not finished: try again"));
     } else {
       clock_.WaitUntil(searched_, lock, idle ? std::min(deadline, next_search_) : deadline);
     }

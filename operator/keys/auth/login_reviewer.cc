@@ -62,8 +62,8 @@ Result<ReviewedLogin> LoginReviewer::Review(const std::string& jwt, const std::s
   auto pod = AwaitPod(*session, peer, deadline, stop);  // holds no permit
   if (!pod) return Fail(std::move(pod).error());
   if (!*pod || (*pod)->meta.uid != session->pod_uid) {
-    return Fail(Error::Transient(
-        fmt::format("the pod {}/{} is not known here yet, or has exited: try again", session->ns, session->pod)));
+    return Fail(Error::Transient(fmt::format("the pod {}/{} is not known to this replica yet, or has exited: try again",
+                                             session->ns, session->pod)));
   }
   session->node = (*pod)->node;
   session->workload = facts_.WorkloadOfPod(**pod);

@@ -64,7 +64,7 @@ void DestructionController::SetUnavailable(const std::string& why) {
     synced_ = true;
     if (std::exchange(unavailable_, why) == why) return;
   }
-  if (!why.empty()) log::Warn("keys cannot be destroyed; all else works", {{"reason", why}});
+  if (!why.empty()) log::Warn("keys cannot be destroyed; other operations are not affected", {{"reason", why}});
   RequestResync();
 }
 

@@ -63,7 +63,7 @@ Status KeyStores::CheckComplete() const {
 
 std::string KeyStores::Warning() {
   if (const Status complete = CheckComplete(); !complete)
-    return "destructions wait, and some keys may fail, because " + complete.error().message;
+    return "key destructions are delayed, and some keys may fail, because " + complete.error().message;
   std::string warning = current_.Warning();
   for (const FormerStore& store : Former())
     if (warning.empty() && store.token) warning = (*store.token)->Warning();

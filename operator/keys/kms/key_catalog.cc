@@ -38,7 +38,7 @@ KeyCatalog::KeyCatalog(pkcs11::Token& token, std::function<Status()> connect, co
     now_.versions = ReadVersions({}, now_.state.known);
   } else if (state.error().kind != ErrorKind::kNotFound) {
     readable_ = Fail(std::move(state).error().While("read " + file_));
-    log::Error("cannot tell which keys this node has used; trusting the token", {{"error", readable_.error()}});
+    log::Error("cannot tell which keys this node has used; trusting the HSM token", {{"error", readable_.error()}});
   }
 }
 

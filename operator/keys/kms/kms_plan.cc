@@ -62,8 +62,8 @@ Status CheckUnseenKeys(const NodeFacts& facts) {
     if (std::ranges::find(versions, id, &Version::id) == versions.end()) unknown.push_back(id.text());
   if (!unknown.empty()) {
     return Fail(Error::Conflict("the token lacks " + ListOf(unknown) +
-                                ", which an API server asks for. Copy the token from the node or backup that has it. "
-                                "If there is none, see rempart-keys kms recover"));
+                                ", which an API server has requested. Copy the HSM token from the node or backup that "
+                                "has it. If there is none, see rempart-keys kms recover"));
   }
   const std::vector<int> skipped = SkippedNumbers(versions);
   if (skipped.empty()) return {};
@@ -97,13 +97,14 @@ Status CheckMayRetire(const NodeFacts& facts, const std::vector<Version>& versio
     rotated = std::min(rotated, use.first_seen.value_or(WallTime()));
   }
   if (!encrypted) {
-    return Fail(Error::Conflict("no newer version has encrypted on node " + facts.node +
-                                " yet, so its API server has rewritten no Secret. Wait 4 minutes after the rotation, "
-                                "and rewrite all Secrets"));
+    return Fail(Error::Conflict("no newer version has been used to encrypt on node " + facts.node +
+                                " yet, so its API server has not rewritten any Secret. Wait 4 minutes after the "
+                                "rotation, and rewrite all Secrets"));
   }
   if (!facts.shared_token || facts.other_nodes.empty() || facts.now >= rotated + kRotationSpreads) return {};
-  return Fail(Error::Conflict(fmt::format("the API servers of {} may write with it until {}. Rewrite all Secrets then",
-                                          ListOf(facts.other_nodes), FormatTime(rotated + kRotationSpreads))));
+  return Fail(Error::Conflict(
+      fmt::format("the API servers of {} may still encrypt with it until {}. Rewrite all Secrets after that time",
+                  ListOf(facts.other_nodes), FormatTime(rotated + kRotationSpreads))));
 }
 
 Label NextKey(const std::vector<Version>& versions, const std::string& random) {
@@ -177,11 +178,10 @@ Result<Plan> PlanRecover(const Command& command, const NodeFacts& facts, const s
   const std::set<std::string> lost = LostKeys(versions);
   if (std::set(command.arguments.begin(), command.arguments.end()) != lost) {
     return Fail(Error::Conflict(
-        lost.empty()
-            ? "no key is lost: run rempart-keys kms recover without key IDs"
-            : fmt::format("Secrets that were encrypted with {0} cannot be read with this token. If no node and no "
-                          "backup has these keys, give them up: rempart-keys kms recover {0}",
-                          fmt::join(lost, " "))));
+        lost.empty() ? "no key is lost: run rempart-keys kms recover without key IDs"
+                     : fmt::format("Secrets that were encrypted with {0} cannot be read with this token. If no node "
+                                   "and no backup has these keys, accept their loss: rempart-keys kms recover {0}",
+                                   fmt::join(lost, " "))));
   }
   Plan plan{LostMarkers(facts.token, facts.state.known), "the token is accepted"};
   if (!lost.empty()) plan.message += " without " + ListOf(lost) + ", whose Secrets stay unreadable";
@@ -268,7 +268,7 @@ Result<Plan> PlanCommand(const Command& command, const NodeFacts& facts, const s
   if (command.verb == "recover" && incomplete) return PlanRecover(command, facts, random);
   if (!right) return Fail(right.error());
 
-  if (command.verb == "recover") return Plan{.message = "this node knows of no key to give up: nothing was changed"};
+  if (command.verb == "recover") return Plan{.message = "this node knows of no lost key: nothing was changed"};
   if (command.verb == "rotate") return PlanRotate(command, facts, random);
   if (command.verb != "retire" && command.verb != "unretire")
     return Fail(Error::Invalid("unknown command " + Printable(command.verb, 32)));

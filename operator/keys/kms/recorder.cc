@@ -11,8 +11,9 @@ Recorder::Recorder(LedgerOpener open, Clock& clock, Metrics& metrics)
       clock_(clock),
       writable_(
           metrics.GetGauge("rempart_kms_ledger_writable", "1 if the ledger is open and its last write succeeded")),
-      pending_(metrics.GetGauge("rempart_kms_pending_records", "Ledger records that wait in memory")),
-      dropped_total_(metrics.GetCounter("rempart_kms_dropped_records_total", "Ledger records that were only counted")),
+      pending_(metrics.GetGauge("rempart_kms_pending_records", "Ledger records queued in memory")),
+      dropped_total_(metrics.GetCounter("rempart_kms_dropped_records_total",
+                                        "Ledger records that were dropped; only their number is recorded")),
       thread_([this] { Run(); }) {}
 
 Recorder::~Recorder() {
@@ -79,7 +80,7 @@ void Recorder::Await(Lock& lock, const Pending& pending, Duration longest) {
   const MonoTime deadline = clock_.Mono() + longest;
   for (const std::uint64_t before = failures_; !pending.written && failures_ == before;) {
     if (clock_.Mono() >= deadline) {
-      NoteFailure(Error::Transient("the ledger has not taken a record for " + FormatDuration(longest)));
+      NoteFailure(Error::Transient("the ledger write timed out after " + FormatDuration(longest)));
       return;
     }
     clock_.WaitUntil(progress_, lock, deadline);

@@ -25,8 +25,8 @@ Status CheckQuota(const Region* region, const KeyLabel& next, const KeyUsage& us
   const std::int64_t versions = QuotaOf(region, next.ns, &NamespaceQuota::versions, kDefaultVersionQuota);
   const bool is_new = next.version == 1, too_many_keys = is_new && usage.keys >= keys;
   if (!too_many_keys && (usage.versions < versions || (!is_new && recent_rotations < kRotationsAboveQuota))) return {};
-  const std::string effect =
-      is_new ? "it gets no new key" : fmt::format("each key rotates at most {} times a day", kRotationsAboveQuota);
+  const std::string effect = is_new ? "no new key can be created in it"
+                                    : fmt::format("each key rotates at most {} times a day", kRotationsAboveQuota);
   return Fail(
       {.kind = ErrorKind::kInvalid,
        .message = fmt::format(

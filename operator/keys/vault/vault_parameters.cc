@@ -110,7 +110,7 @@ std::string UnknownAdvice(VaultCall call) {
                        one.treatment != Treatment::kKeyName;
     if (works && (one.calls & Calls(call)) != 0) names.append(names.empty() ? "" : ", ").append(one.name);
   }
-  return "is not supported: this path takes " + (names.empty() ? "no parameters" : names);
+  return "is not supported: this path accepts " + (names.empty() ? "no parameters" : names);
 }
 
 enum class Place { kAlone, kBesideBatch, kInItem };

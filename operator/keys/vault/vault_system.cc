@@ -39,8 +39,8 @@ http::ServiceReply VaultSystem::Answer(const VaultRoute& route, const Caller& ca
   if (what == "internal" && route.Part(1) == "ui" && route.Part(2) == "mounts" && reads) return Mount(route, caller);
   // Setup scripts enable the engine and the auth method first, and continue if those are already enabled.
   if ((what == "mounts" || what == "auth") && route.parts.size() >= 2 && route.verb == Verb::kWrite)
-    return VaultFailure(400, "path is already in use at " + std::string(route.Part(1)) +
-                                 "/: there is nothing to enable here, keys and logins work from the start");
+    return VaultFailure(
+        400, "path is already in use at " + std::string(route.Part(1)) + "/: keys and logins are always enabled");
   return VaultFailure(404, "unsupported path");
 }
 

@@ -65,7 +65,9 @@ http::ServiceReply VaultTokens::Answer(const VaultRoute& route, const VaultBody&
     const auto token = body.fields.Text("token");
     if (!token) return VaultFailure(token.error());
     if (last.ends_with("-self") && !token->empty() && *token != caller.token)
-      return VaultFailure(400, "token differs from the request's own: for another token, use the path without -self");
+      return VaultFailure(
+          400,
+          "token differs from the token that authenticates the request: for another token, use the path without -self");
     Caller whose = caller;
     if (!token->empty()) whose.token = *token;  // whoever has a token may look it up, renew and revoke it
     http::ServiceReply reply;

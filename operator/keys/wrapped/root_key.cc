@@ -55,7 +55,7 @@ class CloudRootKey final : public RootKey {
     if (!key && key.error().kind == ErrorKind::kNotFound) return RootDisabled("deleted, or its URL is wrong");
     if (!key) return RootUnavailable(key.error().message);
     const std::string state = MemberText(at_.ovh ? ValueAt(*key, {"attributes"}) : *key, "state");
-    if (state.empty() || state == "unknown_state") return RootUnavailable("the provider does not say its state");
+    if (state.empty() || state == "unknown_state") return RootUnavailable("the provider does not report its state");
     return state == "active" || state == "enabled" ? Status() : RootDisabled(state);
   }
 
@@ -70,7 +70,8 @@ class CloudRootKey final : public RootKey {
     const int status = answer.error().http_status;
     if (status / 100 == 4 && status != 401 && status != 429) {
       if (Status enabled = CheckEnabled(); !enabled) return Fail(std::move(enabled).error());
-      if (status == 400) return Fail(Error::Invalid("the root key refuses: " + answer.error().message));
+      if (status == 400)
+        return Fail(Error::Invalid("the root key's provider rejected the request: " + answer.error().message));
     }
     return RootUnavailable(answer.error().message);
   }

@@ -74,7 +74,7 @@ Status WrappedStore::Probe() {
     confirmed_ = now;
     open_ = {};
   } else if (open_ && works.error().reason != kRootDisabled && now - confirmed_ < options_.grace) {
-    warning_ = fmt::format("keys stop at {}, or when this replica restarts, because {}",
+    warning_ = fmt::format("keys stop working at {}, or when this replica restarts, because {}",
                            FormatTime(clock_.Now() + (confirmed_ + options_.grace - now)), works.error().message);
     if (!warned) log::Warn("the root key is unavailable", {{"error", warning_}});
   } else {
@@ -101,7 +101,7 @@ Result<WrappedStore::KeyPtr> WrappedStore::WrappingKey(const std::string& cipher
   }
   if (!open_) return Fail(open_.error());
   if (KeyPtr key = wrapping_keys_.at(ciphertext)) return key;
-  return Fail(Error::Invalid("the root key does not decrypt its wrapping key"));
+  return Fail(Error::Invalid("the root key cannot decrypt its wrapping key"));
 }
 
 Result<WrappedStore::Unwrapped> WrappedStore::Unwrap(const WrappedKey& object) {
@@ -110,7 +110,7 @@ Result<WrappedStore::Unwrapped> WrappedStore::Unwrap(const WrappedKey& object) {
                                                Bound(object.label, object.algorithm, ""))
                         : Fail(wrapping.error());
   if (!bytes && bytes.error().kind == ErrorKind::kInvalid) {
-    log::Warn("ignoring a WrappedKey that does not decrypt", {{"label", object.label}, {"error", bytes.error()}});
+    log::Warn("ignoring a WrappedKey that cannot be decrypted", {{"label", object.label}, {"error", bytes.error()}});
     bytes.error().kind = ErrorKind::kNotFound;
   }
   if (!bytes) return Fail(std::move(bytes).error());

@@ -15,9 +15,9 @@ namespace rempart {
 namespace {
 
 constexpr const char* kAboutCheckHsm =
-    R"(Tries all that the key service and the KMS plugin need on an HSM, and prints what works and what to set.
+    R"(Tests the HSM features that the key service and the KMS plugin need, and prints what works and what to set.
 
-It creates keys whose labels begin with rempart-check/, and destroys them, also those of an interrupted run.
+It creates keys whose labels begin with rempart-check/, and destroys them, including any left by an interrupted run.
 It changes no other key, and sends a wrong PIN once. Run one check at a time.
 )";
 
@@ -81,16 +81,17 @@ int CheckRootKey(const std::string& uri, bool create, Clock& clock) {
     const std::string text(32, 'x');
     const auto sealed = root->key->Wrap(text, "rempart-check");
     auto opened = sealed ? root->key->Unwrap(*sealed, "rempart-check") : Fail(sealed.error());
-    if (opened && opened->view() != text) opened = Fail(Error::Invalid("it decrypts to other bytes"));
+    if (opened && opened->view() != text)
+      opened = Fail(Error::Invalid("the decrypted data differs from the plaintext"));
     passed = step("encryption", opened, "it encrypts and decrypts");
     if (passed) {
       const auto wrong = root->key->Unwrap(*sealed, "rempart-other");
       const Error error = wrong ? Error::Internal("it ignores associated data") : wrong.error();
       passed = step("binding", error.kind == ErrorKind::kInvalid ? Status() : Fail(error),
-                    "it refuses other associated data");
+                    "it rejects wrong associated data");
     }
     if (!root->country.empty())
-      std::printf("%-8s %-12s %s, by its URL\n", root->country == "unknown" ? "limited" : "ok", "country",
+      std::printf("%-8s %-12s %s, according to its URL\n", root->country == "unknown" ? "limited" : "ok", "country",
                   root->country.c_str());
   }
   std::printf("\n%s with this root key\n", passed ? "passed: Rempart works" : "failed: Rempart does not work");
@@ -107,7 +108,7 @@ int RunCheckHsm(int argc, const char* const* argv) {
   AddHsmFlags(app, options, pin_file, deadline);
   std::string root;
   bool create = false;
-  app.add_option("--root", root, "Instead, try this root key of the wrapped store")->envname("REMPART_ROOT");
+  app.add_option("--root", root, "Instead, test this root key of the wrapped store")->envname("REMPART_ROOT");
   app.add_flag("--create-root", create, "First create that key in its HSM, unless it exists")->needs("--root");
   if (const auto end = ParseCommandLine(app, argc, argv)) {
     std::fputs(end->text.c_str(), end->exit_code == 0 ? stdout : stderr);

@@ -69,7 +69,7 @@ Result<TokenAddress> ParseTokenUri(std::string_view uri) {
         Error::Invalid(why + ": give a URI like pkcs11:token=LABEL?module-path=/opt/hsm/lib.so&pin-source=/etc/pin"));
   };
   constexpr std::string_view kScheme = "pkcs11:", kFile = "file:";
-  if (!uri.starts_with(kScheme) || !HasValidPercentEscapes(uri)) return invalid("this is no PKCS#11 URI");
+  if (!uri.starts_with(kScheme) || !HasValidPercentEscapes(uri)) return invalid("this is not a PKCS#11 URI");
   uri.remove_prefix(kScheme.size());
   TokenAddress address;
   std::string pin, iv = "ours";
@@ -102,9 +102,9 @@ void AddFormerFlags(CLI::App& app, FormerFlags& flags) {
       ->envname("REMPART_FORMER_PIN_FILE")
       ->allow_extra_args(false)
       ->take_all();
-  app.add_option(
-         "--former-hsm", flags.uris,
-         "A token that still serves its keys: pkcs11:token=LABEL?module-path=FILE&pin-source=FILE; can be repeated")
+  app.add_option("--former-hsm", flags.uris,
+                 "A former HSM token whose keys stay in use: pkcs11:token=LABEL?module-path=FILE&pin-source=FILE; can "
+                 "be repeated")
       ->envname("REMPART_FORMER_HSM")
       ->allow_extra_args(false)
       ->take_all()

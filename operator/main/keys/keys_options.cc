@@ -24,7 +24,7 @@ The key service: creates and uses keys inside an HSM, for pods on the nodes of o
   prepare-token  Create a token in a software HSM, unless it exists; see rempart-keys prepare-token --help
   restore-segment
                  Replace a damaged or missing segment of the ledger; see rempart-keys restore-segment --help
-  check-hsm      Try an HSM before you install Rempart on it; see rempart-keys check-hsm --help
+  check-hsm      Test an HSM before you install Rempart on it; see rempart-keys check-hsm --help
   login          Get a session token for an application, as its init container; see rempart-keys login --help
 
 To change SoftHSM's PIN or to move to another HSM, see --former-pin-file and --former-hsm of serve and kms.
@@ -152,7 +152,7 @@ void AddHsmFlags(CLI::App& app, pkcs11::TokenOptions& hsm, std::string& pin_file
                  "File with the token's PIN. A refused PIN is not retried until the file changes")
       ->envname("REMPART_HSM_PIN_FILE")
       ->capture_default_str();
-  app.add_option("--hsm-pin-retry", hsm.pin_retry, "Raise this number to have a refused PIN tried once more")
+  app.add_option("--hsm-pin-retry", hsm.pin_retry, "Increase this number to retry a refused PIN once")
       ->envname("REMPART_HSM_PIN_RETRY")
       ->check(CLI::Range(0, 1'000'000));
   app.add_option("--hsm-sessions", hsm.sessions,

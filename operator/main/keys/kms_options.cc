@@ -23,12 +23,12 @@ struct Verb {
 };
 constexpr std::array kVerbs{
     Verb{"serve", "Serve kube-apiserver on a unix socket (the default). Never creates an encryption key"},
-    Verb{"init", "Create the cluster's first key in an empty token. Run it on one node only"},
+    Verb{"init", "Create the cluster's first key in an empty HSM token. Run it on one node only"},
     Verb{"list", "List the key's versions, and when this node last used each"},
     Verb{"rotate", "Create a new version, which all plugins on this HSM then encrypt with. Run it on one node only"},
     Verb{"retire", "Stop decrypting with an old version. The key stays in the HSM"},
     Verb{"unretire", "Decrypt with a retired version again"},
-    Verb{"recover", "Accept an older or empty token when the right one is lost for good"},
+    Verb{"recover", "Accept an older or empty HSM token when the correct one is permanently lost"},
 };
 
 std::string KmsUsage() {
@@ -60,7 +60,7 @@ void AddState(CLI::App& app, KmsOptions& options) {
       ->envname("REMPART_REQUIRE_LEDGER");
   app.add_option_function<std::string>(
          "--expect-key", [&options](const std::string& id) { options.expected_key = keys::kms::ParseKeyId(id); },
-         "The key ID that init printed, the same on all nodes. A token without it is refused, also by init")
+         "The key ID that init printed, the same on all nodes. An HSM token without this key is refused, even by init")
       ->envname("REMPART_KMS_EXPECT_KEY")
       ->check([](const std::string& id) -> std::string {
         return keys::kms::ParseKeyId(id) ? "" : "expected a key ID, like rempart-v1-9f86d081884c7d65";
@@ -75,9 +75,9 @@ void AddArguments(CLI::App& app, KmsOptions& options, keys::kms::Command& comman
     app.add_option("KEY_ID", command.arguments, "The lost keys; without them, the error lists them")
         ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   }
-  if (command.verb == "retire") app.add_flag("--force", command.force, "Retire it although Secrets may still need it");
+  if (command.verb == "retire") app.add_flag("--force", command.force, "Retire it even if Secrets may still need it");
   if (command.verb == "rotate" || command.verb == "recover")
-    app.add_flag("--force", command.force, "Create a key although this token is a copy, or lacks a key");
+    app.add_flag("--force", command.force, "Create a key even if this HSM token is a copy, or lacks a key");
   app.add_option("-o,--output", options.output, "text or json")->check(CLI::IsMember({"text", "json"}));
 }
 

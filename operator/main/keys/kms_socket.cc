@@ -74,7 +74,7 @@ Result<UniqueFd> ConnectUnix(const std::string& path) {
   UniqueFd fd = NewSocket();
   if (!fd) return SystemFailure("create a socket");
   if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&*address), sizeof(*address)) == 0) return fd;
-  if (errno == ENOENT || errno == ECONNREFUSED) return Fail(Error::NotFound("nobody listens on " + path));
+  if (errno == ENOENT || errno == ECONNREFUSED) return Fail(Error::NotFound("no process listens on " + path));
   return SystemFailure("connect to " + path);
 }
 

@@ -80,7 +80,7 @@ def test_disabled_root_stops_the_keys_until_it_is_enabled(site: Installation, km
     run("rempart-keys", "check-hsm", "--root", kms.root_uri(root))
     kms.disable(root)
     assert f"is {kms.DISABLED}" in wait_until("the keys to stop", service.problem)
-    assert "keys stop at" not in service.process.output(), "a disabled root has no grace period"
+    assert "keys stop working at" not in service.process.output(), "a disabled root has no grace period"
     with pytest.raises(TemporaryError):
         service.use("payments")
     assert kms.DISABLED in run("rempart-keys", "check-hsm", "--root", kms.root_uri(root), status=1).stdout

@@ -176,7 +176,7 @@ def test_retire_is_refused_until_the_new_version_has_encrypted(plugin: KmsPlugin
     plugin.start()
     ciphertext, first = plugin.answer("Encrypt", SEED, b"uid")
     plugin.rotate()
-    assert "no newer version has encrypted" in plugin.failure("retire", 1)
+    assert "no newer version has been used to encrypt" in plugin.failure("retire", 1)
     assert plugin.answer("Decrypt", ciphertext, b"uid", first) == [SEED]
     plugin.command("retire", 1, "--force")
     assert "is retired" in plugin.call("Decrypt", ciphertext, b"uid", first)

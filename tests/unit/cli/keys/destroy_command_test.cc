@@ -62,9 +62,10 @@ TEST_F(KeyDestroy, ShowsWhatIsLostAndWhoMustApprove) {
   EXPECT_THAT(RequestId(), testing::MatchesRegex("[a-z0-9]{8,32}"));
   EXPECT_EQ(key["spec"]["destroy"],
             Json({{"uid", "object-1"}, {"keyUID", "key-1"}, {"request", RequestId()}, {"requestedBy", "amelie"}}));
-  EXPECT_THAT(result.output, AllOf(HasSubstr("2 versions, 42 uses, last used 2026-02-27T09:00:00Z"),
-                                   HasSubstr("never be decrypted"), HasSubstr("is disabled, and not destroyed"),
-                                   HasSubstr("key destroy payments -n acme --approve --request " + RequestId())));
+  EXPECT_THAT(result.output,
+              AllOf(HasSubstr("2 versions, 42 uses, last used 2026-02-27T09:00:00Z"), HasSubstr("never be decrypted"),
+                    HasSubstr("is disabled, and has not been destroyed"),
+                    HasSubstr("key destroy payments -n acme --approve --request " + RequestId())));
 }
 
 TEST_F(KeyDestroy, WritesNothingWithoutConfirmation) {
@@ -125,7 +126,7 @@ TEST_F(KeyDestroy, ApprovesOnlyAnotherUsersCurrentRequest) {
   EXPECT_THAT(Destroy("--approve --yes").error, HasSubstr("no request to approve"));
   key = requested;
   key["status"]["keyUID"] = "key-2";
-  EXPECT_THAT(Destroy("--approve --yes").error, HasSubstr("another key"));
+  EXPECT_THAT(Destroy("--approve --yes").error, HasSubstr("a different key"));
   key = requested;
   user = "amelie";
   EXPECT_THAT(Destroy("--approve --yes").error, HasSubstr("another user must approve"));

@@ -113,7 +113,7 @@ TEST_F(ForcedBackup, WithoutAnEarlierFileMissingKeysStillGiveAnotherNameAndAnErr
   EXPECT_EQ(pod.Post("backup", kAdmin).status, 409) << "an older plugin would overwrite a good backup";
   pod.expected = {};
   EXPECT_THAT(cluster.Run("key backup --verify " + result.output.substr(6, result.output.find(": region") - 6)).error,
-              HasSubstr("acme/deleted version 1 (when it was taken)"));
+              HasSubstr("acme/deleted version 1 (already missing at backup time)"));
   pod.expected = {.problem = "the HSM is unavailable"};
   EXPECT_THAT(BackUp(keys::KeyInventory{}).error, HasSubstr("possibly any key"));
   pod.expected = {};

@@ -188,8 +188,9 @@ TEST_F(LedgerCommandTest, VerifiesFormerLedgers) {
   arguments.replica = 0;
   result = Run();
   EXPECT_EQ(result.exit_code, 0);
-  EXPECT_THAT(result.output, AllOf(HasSubstr(dir / folder + " is not of replica 0"),
-                                   HasSubstr("replica-1/ledger/" + keys::SegmentName(1) + " is not of replica 0")));
+  EXPECT_THAT(result.output,
+              AllOf(HasSubstr(dir / folder + " does not belong to replica 0"),
+                    HasSubstr("replica-1/ledger/" + keys::SegmentName(1) + " does not belong to replica 0")));
   arguments.replica = 1;
   std::filesystem::remove_all(dir / folder);
   EXPECT_THAT(Run().output, HasSubstr("it replaced a ledger that had record 1:"));

@@ -97,13 +97,13 @@ TEST(KmsPlan, RetireWaitsUntilANewerVersionHasEncrypted) {
   NodeFacts facts = Seen({Key(1), Key(2), Key(3)});
   facts.state.uses[Id(1)].encrypt = facts.state.uses[Id(2)].decrypt = kNow;
   EXPECT_THAT(Planned({"retire", {"1"}}, facts),
-              AllOf(HasSubstr("no newer version has encrypted"), HasSubstr("--force")));
+              AllOf(HasSubstr("no newer version has been used to encrypt"), HasSubstr("--force")));
   EXPECT_EQ(Planned({"retire", {"1"}, true}, facts), Key(1) + "/retired/1");
   facts.state.uses[Id(2)].encrypt = kNow;
   EXPECT_EQ(Planned({"retire", {"1"}}, facts), Key(1) + "/retired/1");
-  EXPECT_THAT(Planned({"retire", {"2"}}, facts), HasSubstr("no newer version has encrypted"));
+  EXPECT_THAT(Planned({"retire", {"2"}}, facts), HasSubstr("no newer version has been used to encrypt"));
   facts.token.insert(Key(2) + "/retired/1");
-  EXPECT_THAT(Planned({"retire", {"1"}}, facts), HasSubstr("no newer version has encrypted"))
+  EXPECT_THAT(Planned({"retire", {"1"}}, facts), HasSubstr("no newer version has been used to encrypt"))
       << "nothing can be under 2";
 }
 
@@ -112,7 +112,7 @@ TEST(KmsPlan, RetireWaitsForTheOtherApiServersOfASharedToken) {
   facts.state.uses[Id(2)] = {.encrypt = kNow, .first_seen = kNow};
   facts.other_nodes = {"b"};
   facts.now += kRotationSpreads - std::chrono::seconds(1);
-  EXPECT_THAT(Planned({"retire", {"1"}}, facts), HasSubstr("API servers of b may write with it"));
+  EXPECT_THAT(Planned({"retire", {"1"}}, facts), HasSubstr("API servers of b may still encrypt with it"));
   facts.now = kNow + kRotationSpreads;
   EXPECT_EQ(Planned({"retire", {"1"}}, facts), Key(1) + "/retired/1");
 }

@@ -267,10 +267,11 @@ TEST_F(KmsPlugin, ADamagedStateFileStopsInitButNotTheCluster) {
 TEST_F(KmsPlugin, TheDocumentedRotationNeedsNoForceAlsoOverARestart) {
   a_.other_nodes = {"b", "cp"};
   ASSERT_EQ(a_.Run("rotate"), "");
-  EXPECT_THAT(a_.Run("retire", {"1"}), HasSubstr("no newer version has encrypted"));
+  EXPECT_THAT(a_.Run("retire", {"1"}), HasSubstr("no newer version has been used to encrypt"));
   (void)a_.Encrypt();
   a_.Restart();
-  EXPECT_THAT(a_.Run("retire", {"1"}), HasSubstr("API servers of b may write with it until 2026-01-01T00:04:00Z"));
+  EXPECT_THAT(a_.Run("retire", {"1"}),
+              HasSubstr("API servers of b may still encrypt with it until 2026-01-01T00:04:00Z"));
   clock_.Advance(kRotationSpreads);
   a_.Restart();
   EXPECT_EQ(a_.Run("retire", {"1"}), "");

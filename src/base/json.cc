@@ -59,7 +59,7 @@ Result<Json> ParseUnique(std::string_view text) {
     return true;
   };
   Json parsed = Json::parse(text, look);
-  if (!twice.empty()) return Fail(Error::Invalid(fmt::format("JSON: the member {} is there twice", twice)));
+  if (!twice.empty()) return Fail(Error::Invalid(fmt::format("JSON: duplicate key {}", twice)));
   return parsed;
 }
 

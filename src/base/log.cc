@@ -188,13 +188,14 @@ Result<Level> ParseLevel(std::string_view text) {
   for (Level level : {Level::kDebug, Level::kInfo, Level::kWarn, Level::kError}) {
     if (text == NameOf(level)) return level;
   }
-  return Fail(rempart::Error::Invalid("log level \"" + CleanText(text, 64) + "\" is none of debug, info, warn, error"));
+  return Fail(
+      rempart::Error::Invalid("log level \"" + CleanText(text, 64) + "\" is not one of debug, info, warn, error"));
 }
 
 Result<Format> ParseFormat(std::string_view text) {
   if (text == "json") return Format::kJson;
   if (text == "console") return Format::kConsole;
-  return Fail(rempart::Error::Invalid("log format \"" + CleanText(text, 64) + "\" is none of json, console"));
+  return Fail(rempart::Error::Invalid("log format \"" + CleanText(text, 64) + "\" is not one of json, console"));
 }
 
 bool Enabled(Level level) { return Logger().should_log(ToSpdlog(level)); }

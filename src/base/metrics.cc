@@ -75,12 +75,12 @@ struct Metrics::Impl {
   Series* Find(const std::string& name, const std::string& help, MetricType type, const std::vector<double>& buckets,
                const MetricLabels& labels) {
     if (!prometheus::CheckMetricName(name) || !StrictlyRising(buckets)) {
-      log::Error("metric refused: bad name or buckets", {{"metric", name}});
+      log::Error("cannot register metric: invalid name or buckets", {{"metric", name}});
       return nullptr;
     }
     Family& family = families.try_emplace(name, Family{type, help, buckets, {}}).first->second;
     if (family.type != type) {
-      log::Error("metric refused: the name is taken by another kind", {{"metric", name}});
+      log::Error("cannot register metric: the name is used by a metric of another type", {{"metric", name}});
       return nullptr;
     }
     Series& series = family.series[labels];

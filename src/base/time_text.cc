@@ -191,16 +191,16 @@ Result<Duration> ParseDuration(std::string_view text) {
     const std::string_view fraction = c.Take(".") ? c.TakeDigits() : std::string_view();
     if (whole.empty() && fraction.empty()) return Fail(BadDuration(text, "a number is missing"));
     const std::uint64_t unit = TakeUnit(c);
-    if (unit == 0) return Fail(BadDuration(text, "a unit is missing or unknown; there are ns, us, ms, s, m, h"));
+    if (unit == 0) return Fail(BadDuration(text, "a unit is missing or unknown; valid units are ns, us, ms, s, m, h"));
 
     std::uint64_t n = 0;
     for (char digit : whole) {
       if (__builtin_mul_overflow(n, 10u, &n) || __builtin_add_overflow(n, static_cast<unsigned>(digit - '0'), &n)) {
-        return Fail(BadDuration(text, "it is too long a time"));
+        return Fail(BadDuration(text, "it is out of range"));
       }
     }
     total += Uint128{n} * unit + Uint128{Fraction(fraction, kFractionDigits)} * unit / kFractionScale;
-    if (total > kMax) return Fail(BadDuration(text, "it is too long a time"));
+    if (total > kMax) return Fail(BadDuration(text, "it is out of range"));
   } while (!c.AtEnd());
   return Duration(static_cast<Duration::rep>(total));
 }

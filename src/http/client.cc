@@ -58,7 +58,7 @@ class PooledClient final : public Client {
 };
 
 Result<Response> PooledClient::Do(const Request& request, const Sink* sink, std::stop_token stop) {
-  Result<Response> result = Fail(Error::Cancelled("stopped before it was sent"));
+  Result<Response> result = Fail(Error::Cancelled("cancelled before it was sent"));
   if (auto status = CheckRequest(request); !status) {
     result = Fail(std::move(status).error());
   } else if (!stop.stop_requested()) {

@@ -134,10 +134,10 @@ class Answer final : public bhttp::basic_parser<false> {
   Error ToError(const error_code& error) {
     if (error_) return *std::exchange(error_, std::nullopt);
     if (error == bhttp::error::body_limit)
-      return Error::Invalid("the answer is larger than " + std::to_string(limit_) + " bytes");
+      return Error::Invalid("the response is larger than " + std::to_string(limit_) + " bytes");
     if (error == bhttp::error::header_limit)
-      return Error::Invalid("the answer's header is larger than " + std::to_string(kHeaderBytes) + " bytes");
-    return Error::Invalid("malformed answer: " + error.message());
+      return Error::Invalid("the response header is larger than " + std::to_string(kHeaderBytes) + " bytes");
+    return Error::Invalid("malformed response: " + error.message());
   }
 
   const std::size_t limit_;  // of the body
@@ -188,7 +188,7 @@ Outcome Exchange(Connection& connection, const std::string& host, const Request&
       if (got && answer.End()) break;
       Error error = got ? Error::Transient("the server closed the connection") : got.error();
       if (outcome.heard && error.kind == ErrorKind::kTransient) {
-        error = std::move(error).While("the answer was cut short");
+        error = std::move(error).While("the response was truncated");
         if (error.reason == kTimedOut) error.reason = kSilent;
       }
       outcome.response = Fail(std::move(error));

@@ -33,7 +33,8 @@ Status ParseHost(std::string_view text, bool bracketed, Origin& origin) {
   const auto address = boost::asio::ip::make_address(origin.host, error);
   origin.is_address = !error;
   if (origin.is_address) {
-    if (bracketed != address.is_v6()) return Fail(Error::Invalid("IPv6 addresses, and only they, go in brackets"));
+    if (bracketed != address.is_v6())
+      return Fail(Error::Invalid("brackets are required for an IPv6 address, and not allowed otherwise"));
     if (address.is_v6() && address.to_v6().scope_id() != 0)
       return Fail(Error::Invalid("addresses with a zone are not supported"));
     origin.host = address.to_string();

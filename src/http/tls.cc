@@ -54,7 +54,7 @@ bool Expect(SSL_CTX* context, const Origin& origin) {
 
 Status VerifyServer(SSL_CTX* context, const Origin& origin, const std::string& ca_pem) {
   if (SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 || !Expect(context, origin))
-    return Fail(Error::Internal("cannot set TLS up: " + TakeTlsError()));
+    return Fail(Error::Internal("cannot set up TLS: " + TakeTlsError()));
   return Trust(context, ca_pem);
 }
 
@@ -78,7 +78,7 @@ void SslFree::operator()(SSL* ssl) const { SSL_free(ssl); }
 Result<std::unique_ptr<const TlsSettings>> TlsSettings::Make(const Origin& origin, const std::string& ca_pem) {
   std::unique_ptr<TlsSettings> settings(new TlsSettings(origin));
   SSL_CTX* context = settings->context_ = SSL_CTX_new(TLS_client_method());
-  if (context == nullptr) return Fail(Error::Internal("cannot set TLS up: " + TakeTlsError()));
+  if (context == nullptr) return Fail(Error::Internal("cannot set up TLS: " + TakeTlsError()));
   if (auto status = VerifyServer(context, origin, ca_pem); !status) return Fail(std::move(status).error());
   // No sessions are resumed: one made with an identity that was replaced must not live on.
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
@@ -106,7 +106,7 @@ Result<std::shared_ptr<const TlsSettings::Presented>> TlsSettings::Read(const Id
 Result<SslPtr> TlsSettings::NewConnection(const Identity& identity) const {
   SslPtr ssl(SSL_new(context_));
   if (!ssl || (!origin_.is_address && SSL_set_tlsext_host_name(ssl.get(), origin_.host.c_str()) != 1))
-    return Fail(Error::Internal("cannot set TLS up: " + TakeTlsError()));
+    return Fail(Error::Internal("cannot set up TLS: " + TakeTlsError()));
   if (!identity.certificate_pem.empty() || !identity.key_pem.empty()) {
     const auto presented = Read(identity);
     if (!presented) return Fail(presented.error());

@@ -76,8 +76,8 @@ std::string_view SocksError(unsigned char code) {
                                                        "connection refused",
                                                        "time to live expired",
                                                        "it does not support CONNECT",
-                                                       "it does not know this kind of address"};
-  return code < kErrors.size() ? kErrors[code] : "it refuses, and does not say why";
+                                                       "address type not supported"};
+  return code < kErrors.size() ? kErrors[code] : "it refused the connection without a reason";
 }
 
 // RFC 1928, with user and password of RFC 1929.
@@ -131,8 +131,7 @@ Status ConnectBySocks(Connection& connection, const Proxy& proxy, const Origin& 
 
 Result<Proxy> ParseProxy(const std::string& url) {
   const auto refuse = [](const std::string& why) {
-    return Fail(Error::Invalid("the proxy's address cannot be used: " + why +
-                               "; write http://host:port or socks5://host:port"));
+    return Fail(Error::Invalid("invalid proxy address: " + why + "; write http://host:port or socks5://host:port"));
   };
   Proxy proxy;
   std::string_view rest = url;
@@ -146,7 +145,7 @@ Result<Proxy> ParseProxy(const std::string& url) {
   } else if (rest.starts_with("https://")) {
     return refuse("TLS to the proxy itself is not supported");
   } else if (rest.contains("://")) {
-    return refuse("its scheme is not known");
+    return refuse("its scheme is unknown");
   }
   if (const auto at = rest.substr(0, rest.find('/')).rfind('@'); at != rest.npos) {
     const std::string_view login = rest.substr(0, at);

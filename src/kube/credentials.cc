@@ -120,10 +120,10 @@ struct PluginCredential {
 Result<PluginCredential> ReadExecCredential(const std::string& text, const ExecPlugin& plugin) {
   // Nothing of the text may reach a message, so the parser's own words stay out as well.
   const auto refuse = [&](const std::string& why) {
-    return Fail(Error::Denied("credential plugin " + plugin.command + " gave " + why));
+    return Fail(Error::Denied("credential plugin " + plugin.command + " returned " + why));
   };
   Result<Json> json = ParseJson(text);
-  if (!json || !json->is_object()) return refuse("something that is no JSON object");
+  if (!json || !json->is_object()) return refuse("output that is not a JSON object");
   const auto member = [](const Json& object, const char* name) -> std::string {
     const auto found = object.find(name);
     return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
@@ -137,7 +137,7 @@ Result<PluginCredential> ReadExecCredential(const std::string& text, const ExecP
 
   PluginCredential credential;
   const std::string token = member(*status, "token");
-  if (!token.empty() && !IsUsableToken(token)) return refuse("a token with characters that no token has");
+  if (!token.empty() && !IsUsableToken(token)) return refuse("a token with invalid characters");
   if (!token.empty()) credential.header = "Bearer " + token;
   credential.identity.certificate_pem = member(*status, "clientCertificateData");
   credential.identity.key_pem = member(*status, "clientKeyData");
@@ -148,7 +148,7 @@ Result<PluginCredential> ReadExecCredential(const std::string& text, const ExecP
   const std::string expires = member(*status, "expirationTimestamp");
   if (!expires.empty()) {
     Result<WallTime> time = ParseTime(expires);
-    if (!time) return refuse("an expirationTimestamp that is no RFC 3339 time");
+    if (!time) return refuse("an expirationTimestamp that is not an RFC 3339 time");
     credential.expires = *time;
   }
   return credential;
@@ -202,8 +202,9 @@ class ExecCredentials final : public Credentials {
     ran_ = clock_.Mono();
     const WallTime now = clock_.Now();
     if (credential && credential->expires && *credential->expires <= now) {
-      credential = Fail(Error::Denied("credential plugin " + plugin_.command + " gave a credential that expired at " +
-                                      FormatTime(*credential->expires) + ": is this machine's clock right?"));
+      credential =
+          Fail(Error::Denied("credential plugin " + plugin_.command + " returned a credential that expired at " +
+                             FormatTime(*credential->expires) + ": is this machine's clock right?"));
     }
     if (!credential) {
       failure_ = credential.error();

@@ -234,7 +234,7 @@ struct Document::Impl {
   }
   Result<View> Read(std::string_view text, bool mend) {
     mended = false;
-    if (text.empty()) return Fail(Error::Invalid("malformed JSON: no text at all"));
+    if (text.empty()) return Fail(Error::Invalid("malformed JSON: empty input"));
     if (text.size() > max_bytes) {
       return Fail(Error::Invalid("JSON of " + std::to_string(text.size()) + " bytes is larger than the limit of " +
                                  std::to_string(max_bytes)));
@@ -246,7 +246,7 @@ struct Document::Impl {
       mended = !error && HasMended(ViewAccess::Of(root));
     }
     if (error == simdjson::MEMALLOC)
-      return Fail(Error::Transient("no memory to parse JSON of " + std::to_string(text.size()) + " bytes"));
+      return Fail(Error::Transient("not enough memory to parse JSON of " + std::to_string(text.size()) + " bytes"));
     if (error)
       return Fail(Error::Invalid("malformed JSON of " + std::to_string(text.size()) +
                                  " bytes: " + simdjson::error_message(error)));
@@ -320,7 +320,7 @@ Result<Meta> DecodeMeta(View object) {
   if (View ns = metadata["namespace"]) {
     auto text = ns.AsString();
     if (!text || text->size() > kMaxNameBytes)
-      return Fail(Error::Invalid("metadata.namespace is no string, or too long"));
+      return Fail(Error::Invalid("metadata.namespace is not a string, or is too long"));
     meta.key.ns = std::string(*text);  // assigning the view would leave spare capacity
   }
 

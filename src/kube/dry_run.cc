@@ -27,7 +27,8 @@ void GiveVersion(Reply& reply) {
 Status MarkOptions(Api::Call& call) {
   if (call.method != "DELETE" || call.body.empty()) return {};
   auto options = ParseJson(call.body);
-  if (!options || !options->is_object()) return Fail(Error::Internal(call.doing + ": its options are no object"));
+  if (!options || !options->is_object())
+    return Fail(Error::Internal(call.doing + ": its options are not a JSON object"));
   (*options)["dryRun"] = Json::array({"All"});
   call.body = options->dump(-1, ' ', false, Json::error_handler_t::replace);
   return {};
@@ -83,7 +84,8 @@ bool DryRunApi::Differs(const Call& call, const Reply& would_be, std::stop_token
   if (call.method != "PUT" && call.method != "PATCH") return true;
   if (call.content_type == kApplyPatch) return true;
   const auto reply =
-      api_.Do({.method = "GET", .target = ListOf(call.target), .doing = "look before: " + call.doing}, std::move(stop));
+      api_.Do({.method = "GET", .target = ListOf(call.target), .doing = "read the current object to " + call.doing},
+              std::move(stop));
   const auto list = reply ? ParseAnswerJson(reply->body) : Fail(Error(reply.error()));
   const auto would = ParseAnswerJson(would_be.body);
   if (!list || !would || !list->is_object()) return true;

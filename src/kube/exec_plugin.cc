@@ -43,7 +43,7 @@ std::string ErrnoText(int error) { return std::generic_category().message(error)
 
 Result<Pipe> MakePipe() {
   std::array<int, 2> fds;
-  if (::pipe2(fds.data(), O_CLOEXEC) != 0) return Fail(Error::Transient("no pipe to be had: " + ErrnoText(errno)));
+  if (::pipe2(fds.data(), O_CLOEXEC) != 0) return Fail(Error::Transient("cannot create a pipe: " + ErrnoText(errno)));
   Pipe pipe{UniqueFd(fds[0]), UniqueFd(fds[1])};
   ::fcntl(fds[0], F_SETFL, O_NONBLOCK);
   return pipe;
@@ -148,7 +148,7 @@ std::string Quotable(const std::string& text) {
     while (end < text.size() && belongs(text[end]))
       digits |= std::isdigit(static_cast<unsigned char>(text[end++])) != 0;
     const bool secret = digits && end - i >= 20;
-    out += secret ? "(left out)" : text.substr(i, end - i);
+    out += secret ? "(redacted)" : text.substr(i, end - i);
     if (end < text.size()) out += text[end++];
     i = end;
   }
@@ -173,14 +173,14 @@ Result<Ended> Await(pid_t pid, const UniqueFd& process, Pipe& out, Pipe& err, co
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - SteadyClock::now()).count();
     if (left <= 0) {
       kill_and_reap();
-      return Fail(Error::Transient("gave no answer within " + std::to_string(limits.time.count()) + " ms"));
+      return Fail(Error::Transient("timed out after " + std::to_string(limits.time.count()) + " ms"));
     }
     std::array<pollfd, 3> fds{pollfd{out.read.get(), POLLIN, 0}, pollfd{err.read.get(), POLLIN, 0},
                               pollfd{process.get(), POLLIN, 0}};
     if (::poll(fds.data(), fds.size(), static_cast<int>(left)) < 0 && errno != EINTR) {
       const int error = errno;
       kill_and_reap();
-      return Fail(Error::Transient("cannot be waited for: " + ErrnoText(error)));
+      return Fail(Error::Transient("cannot wait for the process: " + ErrnoText(error)));
     }
     // The end is looked at first: what was written before it is then surely in the pipes.
     const bool over = fds[2].revents != 0;
@@ -224,14 +224,14 @@ Result<std::string> RunExecPluginWithin(const ExecPlugin& plugin, const std::str
     const int error = errno;
     ::kill(limits.person ? *pid : -*pid, SIGKILL);
     ::waitpid(*pid, nullptr, 0);
-    return Fail(Error::Transient(doing + ": cannot be waited for: " + ErrnoText(error)));
+    return Fail(Error::Transient(doing + ": cannot wait for the process: " + ErrnoText(error)));
   }
   Result<Ended> ended = Await(*pid, process, *out, *err, limits);
   if (!ended) return Fail(std::move(ended.error()).While(doing));
   if (WIFEXITED(ended->wait_status) && WEXITSTATUS(ended->wait_status) == 0) return std::move(ended->out);
   const std::string how = WIFEXITED(ended->wait_status)
-                              ? "ended with status " + std::to_string(WEXITSTATUS(ended->wait_status))
-                              : "was ended by signal " + std::to_string(WTERMSIG(ended->wait_status));
+                              ? "exited with status " + std::to_string(WEXITSTATUS(ended->wait_status))
+                              : "was killed by signal " + std::to_string(WTERMSIG(ended->wait_status));
   const std::string said = Quotable(ended->err);
   return Fail(Error::Denied(doing + ": " + how + (said.empty() ? "" : ": " + said)));
 }

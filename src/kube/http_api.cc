@@ -163,7 +163,7 @@ void HttpApi::LookAtCa() {
               {{"file", config_.ca_file}, {"error", ok.error()}});
     return;
   }
-  log::Info("the cluster's CA file has changed: connecting anew", {{"file", config_.ca_file}});
+  log::Info("the cluster's CA file has changed: reconnecting", {{"file", config_.ca_file}});
 }
 
 http::Request HttpApi::MakeRequest(const std::string& method, const std::string& target, const Login& login) const {
@@ -180,7 +180,7 @@ void HttpApi::Count(const std::string& method, int status) {
   auto [entry, added] = counters_.try_emplace({method, status});
   if (added) {
     entry->second = metrics_.GetCounter(
-        "rest_client_requests_total", "Requests to the API server, by host, method and code of the answer.",
+        "rest_client_requests_total", "Requests to the API server, by host, method and response code.",
         {{"code", status == 0 ? "<error>" : std::to_string(status)}, {"host", host_}, {"method", method}});
   }
   entry->second.Add();
@@ -200,7 +200,7 @@ void HttpApi::Observe(const std::string& method, MonoTime began) {
 Result<Reply> HttpApi::Do(const Call& call, std::stop_token stop) {
   if (call.body.size() > kMaxRequestBody) {
     return Fail(Error::Invalid(call.doing + ": the object is " + std::to_string(call.body.size() / 1024) +
-                               " KiB, and the API server takes at most 3 MiB: make it smaller"));
+                               " KiB, and the API server accepts at most 3 MiB: make it smaller"));
   }
   bool renewed = false, sent_again = false;
   Duration waited{0};
@@ -243,7 +243,7 @@ Result<Reply> HttpApi::Do(const Call& call, std::stop_token stop) {
       const Duration spread(static_cast<Duration::rep>(static_cast<double>(wish.count()) * 0.1 * random_.Unit()));
       const Duration wait = std::min(wish + spread, kLongestWait - waited);
       if (!clock_.SleepFor(wait, stop))
-        return Fail(Error::Cancelled(call.doing + ": stopped while the server was busy"));
+        return Fail(Error::Cancelled(call.doing + ": cancelled while the server was busy"));
       waited += wait;
       continue;
     }

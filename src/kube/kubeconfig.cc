@@ -24,14 +24,14 @@ std::string DirectoryOf(const std::string& path) {
 Result<Config> WithoutUsersOwn(Result<UserConfig> loaded) {
   if (!loaded) return Fail(std::move(loaded.error()));
   const auto refuse = [](const std::string& field, const std::string& fix) {
-    return Fail(Error::Invalid("kubeconfig member " + field + " is not supported here: " + fix));
+    return Fail(Error::Invalid("kubeconfig field " + field + " is not supported here: " + fix));
   };
   if (!loaded->route.server_name.empty())
-    return refuse("tls-server-name", "use a server name that the certificate has");
-  if (!loaded->route.proxy.empty()) return refuse("proxy-url", "give a direct way to the API server");
-  if (!loaded->impersonation.empty()) return refuse("as", "log in as the user that is meant (impersonation)");
+    return refuse("tls-server-name", "use a server name that is in the certificate");
+  if (!loaded->route.proxy.empty()) return refuse("proxy-url", "connect to the API server directly");
+  if (!loaded->impersonation.empty()) return refuse("as", "use that user's own credentials instead of impersonation");
   if (loaded->interactive_mode == "Always")
-    return refuse("interactiveMode: Always", "nobody can answer a plugin's questions; use IfAvailable or Never");
+    return refuse("interactiveMode: Always", "a credential plugin cannot prompt for input; use IfAvailable or Never");
   return std::move(loaded->config);
 }
 
@@ -64,7 +64,7 @@ Result<std::vector<KubeconfigFile>> ReadKubeconfigs(const std::string& list) {
       return Fail(file.error());
     }
   }
-  if (files.empty()) return Fail(Error::NotFound("kubeconfig: no file of $KUBECONFIG (" + list + ") is there"));
+  if (files.empty()) return Fail(Error::NotFound("kubeconfig: no file of $KUBECONFIG (" + list + ") exists"));
   return files;
 }
 
@@ -74,7 +74,7 @@ Result<Config> ServiceAccount(const LoadOptions& options, const std::string& hos
   if (!options.context.empty()) {
     return Fail(Error::Invalid("--context " + options.context +
                                " was given, but there is no kubeconfig: the service account of this pod would be used. "
-                               "Take --context away, or give --kubeconfig"));
+                               "Remove --context, or pass --kubeconfig"));
   }
   const std::optional<std::string> port = getenv("KUBERNETES_SERVICE_PORT");
   if (!port || port->empty()) {
@@ -140,7 +140,7 @@ Result<Config> LoadConfig(const LoadOptions& options, const Getenv& getenv) {
     if (file.error().kind != ErrorKind::kNotFound) return Fail(file.error());
   }
   return Fail(
-      Error::NotFound("no way to the API server: give --kubeconfig, set KUBECONFIG, put a file at "
+      Error::NotFound("no cluster configuration found: pass --kubeconfig, set KUBECONFIG, put a file at "
                       "~/.kube/config, or run in a pod with a service account"));
 }
 

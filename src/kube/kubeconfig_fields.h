@@ -31,7 +31,7 @@ class Fields {
     const Json* value = Find(name);
     if (value == nullptr) return {};
     if (value->is_string()) return value->get<std::string>();
-    Refuse(name, "must be a text");
+    Refuse(name, "must be a string");
     return {};
   }
 

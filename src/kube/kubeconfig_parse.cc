@@ -96,8 +96,9 @@ Status ReadCluster(const std::string& name, const Entry& entry, UserConfig& user
   Fields cluster(entry.value, *entry.file, "clusters[" + name + "].cluster");
   cluster.Known({"server", "certificate-authority", "certificate-authority-data", "insecure-skip-tls-verify",
                  "tls-server-name", "proxy-url", "disable-compression", "extensions"});
-  cluster.RefuseIfSet("insecure-skip-tls-verify",
-                      "the server's certificate is always verified; give its authority in certificate-authority-data");
+  cluster.RefuseIfSet(
+      "insecure-skip-tls-verify",
+      "the server's certificate is always verified; put its CA certificate in certificate-authority-data");
   user_config.route = {cluster.Text("tls-server-name"), cluster.Text("proxy-url")};
 
   const std::string server = cluster.Text("server");
@@ -150,7 +151,7 @@ void ReadExec(Fields& user, const KubeconfigFile& file, UserConfig& config) {
   if (plugin.api_version != "client.authentication.k8s.io/v1" &&
       plugin.api_version != "client.authentication.k8s.io/v1beta1") {
     exec.Refuse("apiVersion", "is \"" + Printable(plugin.api_version, 80) +
-                                  "\": want client.authentication.k8s.io/v1 or v1beta1; upgrade the plugin, or the "
+                                  "\": expected client.authentication.k8s.io/v1 or v1beta1; upgrade the plugin, or the "
                                   "tool that wrote this file");
   }
   if (plugin.command.empty()) exec.Missing("command");
@@ -163,14 +164,15 @@ void ReadExec(Fields& user, const KubeconfigFile& file, UserConfig& config) {
     if (arg.is_string()) {
       plugin.args.push_back(arg.get<std::string>());
     } else {
-      exec.Refuse("args", "must be a list of texts");
+      exec.Refuse("args", "must be a list of strings");
     }
   }
   for (const Json& item : exec.List("env")) {
     Fields variable(item, file, exec.Path("env"));
     variable.Known({"name", "value"});
     const std::string name = variable.Text("name");
-    if (name.empty() || name.find('=') != std::string::npos) variable.Refuse("name", "must be set and without '='");
+    if (name.empty() || name.find('=') != std::string::npos)
+      variable.Refuse("name", "must be set, and must not contain '='");
     plugin.env.emplace_back(name, variable.Text("value"));
     if (auto ok = variable.status(); !ok) user.Keep(ok.error());
   }
@@ -186,7 +188,7 @@ bool IsTokenText(std::string_view token) {
 http::Headers ReadImpersonation(Fields& user) {
   http::Headers headers;
   const auto add = [&](const char* field, std::string name, const Json& value) {
-    if (!value.is_string()) return user.Refuse(field, "must hold texts");
+    if (!value.is_string()) return user.Refuse(field, "must contain only strings");
     const std::string& text = value.get_ref<const std::string&>();
     if (const auto fits = http::CheckHeader(name, text); !fits) return user.Refuse(field, "cannot be sent in a header");
     headers.emplace_back(std::move(name), text);
@@ -198,12 +200,13 @@ http::Headers ReadImpersonation(Fields& user) {
   if (!extra.is_object() && !extra.is_null()) user.Refuse("as-user-extra", "must be a mapping");
   if (extra.is_object()) {
     for (const auto& [key, values] : extra.items()) {
-      if (!values.is_array()) user.Refuse("as-user-extra", "must hold lists of texts");
+      if (!values.is_array()) user.Refuse("as-user-extra", "must contain only lists of strings");
       if (!values.is_array()) continue;
       for (const Json& value : values) add("as-user-extra", "Impersonate-Extra-" + http::Escape(key), value);
     }
   }
-  if (!headers.empty() && headers.front().first != "Impersonate-User") user.Missing("as", " beside its uid and groups");
+  if (!headers.empty() && headers.front().first != "Impersonate-User")
+    user.Missing("as", ": as-uid, as-groups and as-user-extra require it");
   return headers;
 }
 
@@ -224,12 +227,13 @@ Status ReadUser(const std::string& name, const Entry& entry, UserConfig& user_co
   if (config.client_key_pem.empty() && !key_file.empty()) config.client_key_file = Resolve(*entry.file, key_file);
   const bool cert = !config.client_cert_pem.empty() || !config.client_cert_file.empty();
   const bool key = !config.client_key_pem.empty() || !config.client_key_file.empty();
-  if (cert != key) user.Missing(cert ? "client-key" : "client-certificate", " beside its counterpart");
+  if (cert != key)
+    user.Missing(cert ? "client-key" : "client-certificate", ": a client certificate and its key must be set together");
 
   // Beside a certificate, one of the others goes with each request: a token's file before the token, and both before a
   // plugin, as for kubectl.
   config.token = user.Text("token");
-  if (!IsTokenText(config.token)) user.Refuse("token", "has characters that no token has (spaces, line breaks)");
+  if (!IsTokenText(config.token)) user.Refuse("token", "has invalid characters, such as spaces or line breaks");
   const std::string token_file = user.Text("tokenFile");
   if (!token_file.empty()) {
     config.token_file = Resolve(*entry.file, token_file);
@@ -268,11 +272,11 @@ Status SplitServer(const std::string& url, const std::string& where, Config& con
   for (std::string_view known : {"https://", "http://"}) {
     if (rest.starts_with(known)) scheme = known;
   }
-  if (scheme.empty()) return refuse("has no https:// in front");
+  if (scheme.empty()) return refuse("does not start with https://");
   rest.remove_prefix(scheme.size());
   // User names, queries and fragments have no business here, and a user name may be a secret: not quoted.
   if (rest.find_first_of("@?#\\\"<> ") != std::string_view::npos || !IsTokenText(rest)) {
-    return refuse("has characters that do not belong into a server's address");
+    return refuse("has characters that are invalid in a server address");
   }
   const std::size_t slash = std::min(rest.find('/'), rest.size());
   std::string_view authority = rest.substr(0, slash);
@@ -288,12 +292,12 @@ Status SplitServer(const std::string& url, const std::string& where, Config& con
     host = authority.substr(0, host_end);
   }
   if (host.size() < authority.size()) {
-    if (authority[host.size()] != ':') return refuse("has something between ] and the port");
+    if (authority[host.size()] != ':') return refuse("has unexpected characters between ] and the port");
     port = authority.substr(host.size() + 1);
   }
   const int number = ParseNumber<int>(port).value_or(0);
   if (number < 1 || number > 65535) {
-    return refuse("has a port that is no number from 1 to 65535");
+    return refuse("has a port that is not a number from 1 to 65535");
   }
   if (host.empty() || host == "[]") return refuse("has no host");
   config.server = std::string(scheme) + std::string(host) + ":" + std::to_string(number);

@@ -146,8 +146,8 @@ Result<UserConfig> LoadUserConfig(const LoadOptions& options, const Getenv& gete
     auto in_cluster = LoadInCluster(options, getenv);
     if (!in_cluster) {
       return Fail(
-          Error::NotFound("no way to the API server: give --kubeconfig, set KUBECONFIG to an existing file, or put "
-                          "one at ~/.kube/config"));
+          Error::NotFound("no cluster configuration found: pass --kubeconfig, set KUBECONFIG to an existing file, or "
+                          "put one at ~/.kube/config"));
     }
     if (!*in_cluster) return Fail(std::move(in_cluster->error()));
     loaded->config = **std::move(in_cluster);

@@ -20,14 +20,14 @@ Result<LabelSelector> LabelSelector::Of(const Json& selector) {
   LabelSelector made;
   if (!selector.is_object()) return Unreadable("selector", "is not an object");
   for (const auto& [member, value] : selector.items()) {
-    if (member != "matchLabels" && member != "matchExpressions") return Unreadable(member, "is not known");
+    if (member != "matchLabels" && member != "matchExpressions") return Unreadable(member, "is an unknown field");
     if (value.is_null()) continue;
     if (member == "matchLabels" ? !value.is_object() : !value.is_array())
       return Unreadable(member, member == "matchLabels" ? "is not a map" : "is not a list");
   }
   if (const auto labels = selector.find("matchLabels"); labels != selector.end() && labels->is_object()) {
     for (const auto& [key, value] : labels->items()) {
-      if (!value.is_string()) return Unreadable("matchLabels." + key, "is not a text");
+      if (!value.is_string()) return Unreadable("matchLabels." + key, "is not a string");
       made.requirements_.push_back({key, Operator::kIn, {value.get<std::string>()}});
     }
   }
@@ -48,12 +48,12 @@ Result<LabelSelector> LabelSelector::Of(const Json& selector) {
     if (key == nullptr || key->empty()) return Unreadable(member + ".key", "is missing");
     const auto known = op == nullptr ? kOperators.end() : kOperators.find(*op);
     if (known == kOperators.end())
-      return Unreadable(member + ".operator", "is none of In, NotIn, Exists, DoesNotExist");
+      return Unreadable(member + ".operator", "is not one of In, NotIn, Exists, DoesNotExist");
     Requirement requirement{*key, known->second, {}};
     if (const auto values = expression.find("values"); values != expression.end() && !values->is_null()) {
       if (!values->is_array()) return Unreadable(member + ".values", "is not a list");
       for (const Json& value : *values) {
-        if (!value.is_string()) return Unreadable(member + ".values", "has what is not a text");
+        if (!value.is_string()) return Unreadable(member + ".values", "has a value that is not a string");
         requirement.values.push_back(value.get<std::string>());
       }
     }

@@ -16,7 +16,7 @@ Result<Json> ListOne(Api& api, const Resource& resource, const ObjectKey& key, s
   auto list = ParseJson(reply->body);
   if (!list) return Fail(std::move(list.error()).While(doing));
   const auto items = list->is_object() ? list->find("items") : list->end();
-  if (items == list->end() || !items->is_array() || items->empty()) return Fail(Error::NotFound(doing + ": not there"));
+  if (items == list->end() || !items->is_array() || items->empty()) return Fail(Error::NotFound(doing + ": not found"));
   return std::move(items->front());
 }
 

@@ -11,10 +11,10 @@ Result<Json> ReviewSelf(Api& api, std::stop_token stop) {
   constexpr Resource kReviews{"authentication.k8s.io", "v1", "selfsubjectreviews", "SelfSubjectReview", false};
   const auto reply = api.Create(kReviews, "", R"({"apiVersion":"authentication.k8s.io/v1","kind":"SelfSubjectReview"})",
                                 std::move(stop));
-  if (!reply) return Fail(Error(reply.error()).While("ask who we are"));
+  if (!reply) return Fail(Error(reply.error()).While("get the current user"));
   auto review = ParseAnswerJson(reply->body);
   if (!review || TextOrEmpty(ValueAt(*review, {"status", "userInfo", "username"})).empty())
-    return Fail(Error::Internal("ask who we are: the answer names nobody"));
+    return Fail(Error::Internal("get the current user: the response has no user name"));
   return review;
 }
 

@@ -54,9 +54,10 @@ class FileCollector {
     if (full_) return;
     if (files_.size() >= limits_.max_files || total_bytes_ >= limits_.max_total_bytes) {
       full_ = true;
-      return Keep(path, Fail(Error::Invalid("more than " + std::to_string(limits_.max_files) + " files or " +
-                                            std::to_string(limits_.max_total_bytes / 1024 / 1024) +
-                                            " MiB: this one and what follows were not read; check fewer at a time")));
+      return Keep(path,
+                  Fail(Error::Invalid("more than " + std::to_string(limits_.max_files) + " files or " +
+                                      std::to_string(limits_.max_total_bytes / 1024 / 1024) +
+                                      " MiB: this file and the remaining ones were not read; check fewer at a time")));
     }
     Keep(path, ReadFile(path, std::min(limits_.max_file_bytes, limits_.max_total_bytes - total_bytes_)));
   }

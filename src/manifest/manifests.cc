@@ -41,10 +41,10 @@ std::optional<Unreadable> BadBytes(const DocumentText& document) {
   };
   const std::string_view text = document.text;
   if (std::ranges::any_of(kUtf16Marks, [&](std::string_view mark) { return text.starts_with(mark); }))
-    return Unreadable{document.first_line, "UTF-16, as PowerShell's > writes: convert it to UTF-8"};
+    return Unreadable{document.first_line, "the text is UTF-16, which PowerShell's > writes: convert it to UTF-8"};
   if (const auto bad = std::ranges::find_if(text, is_bad); bad != text.end()) {
     return Unreadable{line_at(text, static_cast<std::size_t>(bad - text.begin())),
-                      *bad == '\0' ? "a zero byte, as UTF-16 has: convert it to UTF-8"
+                      *bad == '\0' ? "a zero byte, so the text may be UTF-16: convert it to UTF-8"
                                    : "a control character: write it as an escape, in double quotes"};
   }
   if (simdjson::validate_utf8(text.data(), text.size())) return std::nullopt;
@@ -54,12 +54,12 @@ std::optional<Unreadable> BadBytes(const DocumentText& document) {
     if (end == text.size() || !simdjson::validate_utf8(text.data() + begin, end - begin)) break;
     begin = end + 1;
   }
-  return Unreadable{line_at(text, begin), "not UTF-8: save it in that encoding"};
+  return Unreadable{line_at(text, begin), "not UTF-8: convert it to UTF-8"};
 }
 
 const char* TypeName(const Json& value) {
   if (value.is_array()) return "a list";
-  if (value.is_string()) return "a text";
+  if (value.is_string()) return "a string";
   if (value.is_boolean()) return "a boolean";
   return value.is_null() ? "null" : "a number";
 }
@@ -77,8 +77,9 @@ class Collector {
   void Take(Json value, FieldLines::Place place, const std::string& where, const std::string& pointer = {},
             const std::string& api_version = {}, const std::string& kind = {}) {
     if (!value.is_object()) {
-      return Complain(place, where,
-                      std::string("is ") + TypeName(value) + ", and a manifest is an object with apiVersion and kind");
+      return Complain(
+          place, where,
+          std::string("is ") + TypeName(value) + ", but a manifest must be an object with apiVersion and kind");
     }
     if (!kind.empty()) {
       if (!value.contains("kind")) value["kind"] = kind;
@@ -87,7 +88,7 @@ class Collector {
     for (const char* field : {"apiVersion", "kind"}) {
       const auto at = value.find(field);
       if (at == value.end() || at->is_null()) {
-        return Complain(place, where, std::string("has no ") + field + ": a manifest names its apiVersion and kind");
+        return Complain(place, where, std::string("has no ") + field + ": a manifest needs apiVersion and kind");
       }
       if (!at->is_string() || at->get_ref<const std::string&>().empty()) {
         return Complain(place, where, std::string("has a ") + field + " that is not a string");
@@ -161,7 +162,8 @@ void Refuse(Manifests& found, int first_line, const char* format, const Unreadab
 
 // A chart's templates are no manifests yet.
 Unreadable WithHint(Unreadable unreadable, std::string_view text) {
-  if (text.contains("{{")) unreadable.why += "; it has a template's {{ in it: render it first, as with helm template";
+  if (text.contains("{{"))
+    unreadable.why += "; it contains {{ and may be a template: render it first, for example with helm template";
   return unreadable;
 }
 

@@ -46,7 +46,7 @@ bool TreeBuilder::Count(std::size_t n) {
   nodes_ += n;
   if (nodes_ <= limits_.max_nodes) return true;
   return Refuse("more than " + std::to_string(limits_.max_nodes) + " values (aliases expanded, " +
-                std::to_string(kTextOfAValue) + " bytes of their text as one)");
+                std::to_string(kTextOfAValue) + " bytes of their text count as one value)");
 }
 
 bool TreeBuilder::Keep(Anchored* anchored, const Json& value, FieldLines::Place place) {
@@ -54,7 +54,7 @@ bool TreeBuilder::Keep(Anchored* anchored, const Json& value, FieldLines::Place 
   const std::size_t nodes = CountNodes(value);
   kept_ += nodes;
   if (kept_ > limits_.max_nodes) {  // before the copy is made
-    return Refuse("anchors within one another that hold more than " + std::to_string(limits_.max_nodes) +
+    return Refuse("nested anchors that hold more than " + std::to_string(limits_.max_nodes) +
                   " values: remove those that no alias uses");
   }
   *anchored = {value, nodes, DepthOf(value), place};
@@ -160,14 +160,15 @@ bool TreeBuilder::Put(Json value) {
 
 bool TreeBuilder::PutMerged(Frame& parent, Json value) {
   if (value.is_object()) value = Json::array({std::move(value)});
-  if (!value.is_array()) return Refuse("<< wants a mapping or a list of mappings");
+  if (!value.is_array()) return Refuse("<< requires a mapping or a list of mappings");
   for (Json& one : value) {
-    if (!one.is_object()) return Refuse("<< wants a mapping or a list of mappings");
+    if (!one.is_object()) return Refuse("<< requires a mapping or a list of mappings");
     if (!Count(one.size())) return false;  // merges within merges move every member once a level
     for (auto& [key, member] : one.items()) {
       if (parent.from_merge.contains(key)) continue;
       if (!parent.value.emplace(key, std::move(member)).second) {
-        return Refuse("<< after a key that it has too, where readers differ on which one counts: put << first");
+        return Refuse(
+            "<< follows a key that it also sets, and YAML parsers disagree on which value wins: put << first");
       }
       parent.from_merge.insert(key);
     }

@@ -107,7 +107,7 @@ class Reader {
       if (yaml_parser_parse(&parser_, event.get()) != 1) return RefuseMalformed();
       if (event->type == YAML_STREAM_END_EVENT) return true;
       if (event->type == YAML_DOCUMENT_START_EVENT && std::exchange(any, true)) {
-        return Refuse(Line(event->start_mark), "a second document: put it into a file of its own");
+        return Refuse(Line(event->start_mark), "a second document: move it to a separate file");
       }
       if (!Take(event)) return false;
     }
@@ -166,7 +166,7 @@ class Reader {
     const bool plain = tag.empty() && scalar.plain_implicit == 1;
     if (plain && text == "<<" && tree_.AtKey()) {
       if (scalars_ != YamlScalars::kKubernetes) {
-        return Refuse(line, "merge keys (<<) are not supported: write the members out");
+        return Refuse(line, "merge keys (<<) are not supported: write the fields explicitly");
       }
       return Check(line, tree_.Merge(line + first_line_));
     }
@@ -180,7 +180,7 @@ class Reader {
   bool TakeAlias(int line, const std::string& anchor) {
     const auto found = anchors_.find(anchor);
     if (found == anchors_.end()) {
-      return Refuse(line, "an alias whose anchor is not defined before it, or has it inside");
+      return Refuse(line, "an alias whose anchor is not defined before it, or contains the alias itself");
     }
     if (tree_.AtKey()) {
       return Check(line, tree_.CountCopy(found->second)) && Put(line, {}, Json(found->second.value));
@@ -193,7 +193,7 @@ class Reader {
     if (scalars_ == YamlScalars::kText) return Json(text);
     if (scalars_ == YamlScalars::kTyped) return CoreScalar(text);
     auto value = KubernetesScalar(text);
-    if (!value) Refuse(line, "a number that JSON does not have: put it into quotes");
+    if (!value) Refuse(line, "a number that JSON cannot represent: quote it");
     return value;
   }
 
@@ -207,7 +207,7 @@ class Reader {
       auto resolved = Resolve(line, text);
       if (resolved && scalars_ == YamlScalars::kKubernetes &&
           !(type == "bool" ? resolved->is_boolean() : resolved->is_number())) {
-        Refuse(line, "a value that is not of its tag's type");
+        Refuse(line, "a value that does not match its tag's type");
         return std::nullopt;
       }
       return resolved;
@@ -241,7 +241,7 @@ class Reader {
   bool Open(int line, const yaml_char_t* tag_text, std::string_view type, const yaml_char_t* anchor, bool mapping) {
     const std::string_view tag = TextOf(tag_text);
     if (!tag.empty() && tag != "!" && tag != std::string(kCoreTags) + std::string(type)) {
-      return Refuse(line, "a tag that YAML's core schema does not have: remove it");
+      return Refuse(line, "a tag that is not in YAML's core schema: remove it");
     }
     if (tree_.AtKey()) return Refuse(line, "a key that is not a plain string");
     if (!Check(line, tree_.Open(mapping, line + first_line_))) return false;

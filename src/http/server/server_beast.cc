@@ -75,7 +75,7 @@ class Session : public std::enable_shared_from_this<Session> {
     if (error == bhttp::error::header_limit || error == bhttp::error::buffer_overflow)
       return Refuse(bhttp::status::request_header_fields_too_large, "the header is too large\n");
     if (error == bhttp::error::body_limit || error == bhttp::error::unexpected_body)
-      return Refuse(bhttp::status::payload_too_large, "no body is taken here\n");
+      return Refuse(bhttp::status::payload_too_large, "a request body is not allowed\n");
     if (error == bhttp::error::end_of_stream) return Close();
     if (error.category() == bhttp::make_error_code(bhttp::error::bad_method).category())
       return Refuse(bhttp::status::bad_request, "this is not HTTP/1.1\n");

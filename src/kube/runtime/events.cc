@@ -53,8 +53,8 @@ struct EventSender::Impl {
 
   static Counter DropCounter(Metrics& metrics, const std::string& reason) {
     return metrics.GetCounter("rempart_events_dropped_total",
-                              "Events that were not sent, by reason: the line was full, too many for one object, "
-                              "refused by the server, failed, not sent before the end.",
+                              "Events that were not sent, by reason: the queue was full, too many for one object, "
+                              "refused by the server, failed, not sent before shutdown.",
                               {{"reason", reason}});
   }
 

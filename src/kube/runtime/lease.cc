@@ -26,7 +26,7 @@ struct LeaderElector::Impl {
         clock(c),
         random(r),
         options(std::move(o)),
-        master_status(m.GetGauge("leader_election_master_status", "1 while this process leads, 0 while it does not.",
+        master_status(m.GetGauge("leader_election_master_status", "1 if this process is the leader, else 0.",
                                  {{"name", options.name}})) {
     master_status.Set(0);
   }
@@ -87,10 +87,7 @@ struct LeaderElector::Impl {
     call.method = look ? "GET" : create ? "POST" : "PUT";
     call.target = create ? kLeases.Path(options.ns) : kLeases.Path(options.ns, options.name);
     call.body = step.body;
-    call.doing = std::string(look     ? "look at"
-                             : create ? "create"
-                                      : "write") +
-                 " lease " + options.ns + "/" + options.name;
+    call.doing = std::string(look ? "get" : create ? "create" : "write") + " lease " + options.ns + "/" + options.name;
     call.obey_retry_after = false;  // the machine waits itself, and knows how long it may
     call.timeout = std::chrono::ceil<std::chrono::milliseconds>(options.renew_deadline / 2);
     Result<Reply> reply = api.Do(call, std::move(stop));

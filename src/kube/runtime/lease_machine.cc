@@ -40,7 +40,7 @@ Result<LeaseView> DecodeLease(const std::string& json) {
   LeaseView view;
   view.exists = true;
   const auto version = ParseNumber<std::uint64_t>(MemberText(*metadata, "resourceVersion"));
-  if (!version) return Fail(Error::Invalid("lease: metadata.resourceVersion is no number"));
+  if (!version) return Fail(Error::Invalid("lease: metadata.resourceVersion is not a number"));
   view.resource_version = *version;
   const Json* spec = FindMember(*lease, "spec");
   if (spec == nullptr) return view;

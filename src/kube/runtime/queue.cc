@@ -54,17 +54,17 @@ struct QueueMetrics {
   QueueMetrics() = default;
   QueueMetrics(Metrics& m, const std::string& controller) {
     const MetricLabels name{{"controller", controller}, {"name", controller}};
-    depth = m.GetGauge("workqueue_depth", "Keys that are due and wait for a worker.", name);
-    adds = m.GetCounter("workqueue_adds_total", "Keys put in line.", name);
-    retries = m.GetCounter("workqueue_retries_total", "Keys that were put back with a back-off.", name);
-    waited =
-        m.GetHistogram("workqueue_queue_duration_seconds", "How long a key waited in line.", DurationBuckets(), name);
+    depth = m.GetGauge("workqueue_depth", "Keys in the work queue that are ready and waiting for a worker.", name);
+    adds = m.GetCounter("workqueue_adds_total", "Keys added to the work queue.", name);
+    retries = m.GetCounter("workqueue_retries_total", "Keys requeued with a backoff.", name);
+    waited = m.GetHistogram("workqueue_queue_duration_seconds", "How long a key waited in the work queue.",
+                            DurationBuckets(), name);
     worked =
-        m.GetHistogram("workqueue_work_duration_seconds", "How long a key was worked on.", DurationBuckets(), name);
-    unfinished =
-        m.GetGauge("workqueue_unfinished_work_seconds", "Sum of the time that keys in work have taken so far.", name);
+        m.GetHistogram("workqueue_work_duration_seconds", "How long processing a key took.", DurationBuckets(), name);
+    unfinished = m.GetGauge("workqueue_unfinished_work_seconds",
+                            "Sum of the time that keys in progress have taken so far.", name);
     longest = m.GetGauge("workqueue_longest_running_processor_seconds",
-                         "How long the longest in work has taken so far.", name);
+                         "How long the oldest key in progress has taken so far.", name);
   }
   Gauge depth, unfinished, longest;
   Counter adds, retries;

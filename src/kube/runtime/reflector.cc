@@ -86,7 +86,7 @@ struct Reflector::Impl {
   bool Look(const std::stop_token& stop) {
     const auto reply = api.Do({.method = "GET",
                                .target = LookTarget(resource, options.field_selector),
-                               .doing = "look at " + label,
+                               .doing = "check the resource version of " + label,
                                .obey_retry_after = false,
                                .timeout = kLookTimeout},
                               stop);
@@ -100,7 +100,7 @@ struct Reflector::Impl {
     if (there) return true;
     Failed(there.error(), {});
     if (there.error().reason == "Restored" && !std::exchange(restored, true)) {
-      log::Error("etcd was restored from a backup: what was seen since is void, and all is to be read anew",
+      log::Error("etcd was restored from a backup: cached objects are invalid and must be listed again",
                  {{"error", there.error()}});
       if (options.on_restored) (void)Guarded([&] { options.on_restored(); });
     }
@@ -134,7 +134,7 @@ struct Reflector::Impl {
     // then fell silent is another matter.
     const bool silent = !connection && connection.error().reason == http::kSilent;
     if (silent && !initial && !moved_on && !decoder.InMidLine()) {
-      log::Info("nothing came on the watch, it is opened anew", {{"error", connection.error()}});
+      log::Info("the watch received no data; restarting it", {{"error", connection.error()}});
       machine.OnStreamEnd(lasted, false);
       return CountRestart("silent");
     }
@@ -219,7 +219,7 @@ struct Reflector::Impl {
     View token = (*page)["metadata"]["continue"];
     auto rv = DecodeResourceVersion(*page);
     if (!rv) return Fail(std::move(rv).error().While("read a page of " + label));
-    if (items && !items.IsArray()) return Fail(Error::Invalid("read a page of " + label + ": items is no array"));
+    if (items && !items.IsArray()) return Fail(Error::Invalid("read a page of " + label + ": items is not an array"));
     if (token.Str().size() > kMaxContinueBytes)
       return Fail(Error::Invalid("read a page of " + label + ": metadata.continue is too long"));
 
@@ -240,8 +240,8 @@ struct Reflector::Impl {
     if (told.size() >= kMaxTold) told.clear();
     if (!told.insert(ObjectKeyHash{}(key)).second) return;
     log::Warn(
-        "an object holds a number beyond 64 bits, read as floating point, or is nested too deeply, which is not read: "
-        "look at its metadata.managedFields, and whether its custom resource definition is as it was installed",
+        "an object has a number beyond 64 bits (read as floating point) or a value nested too deeply (skipped): check "
+        "its metadata.managedFields, and whether its CRD was modified",
         {{"object", key.ToString()}});
   }
 
@@ -258,7 +258,7 @@ struct Reflector::Impl {
     if (error.kind == ErrorKind::kNotFound) {
       if (!std::exchange(missing, true) && options.on_missing) (void)Guarded([&] { options.on_missing(resource); });
     } else if (delay == 0) {  // gone, or WatchList is not served: nothing is wrong
-      log::Info("watch starts anew", {{"error", error}});
+      log::Info("restarting the watch", {{"error", error}});
     } else {
       log::Warn("watch failed", {{"error", error}, {"retry_in_s", delay}});
     }
@@ -312,7 +312,7 @@ struct Reflector::Impl {
 
   void CountRestart(const std::string& reason) {
     metrics
-        .GetCounter("rempart_watch_restarts_total", "Watches that ended and were started anew, by resource and reason.",
+        .GetCounter("rempart_watch_restarts_total", "Watches that ended and were restarted, by resource and reason.",
                     {{"resource", label}, {"reason", reason}})
         .Add();
   }

@@ -28,12 +28,12 @@ struct ControllerMetrics {
   ControllerMetrics(Metrics& m, const std::string& controller) {
     const MetricLabels labels{{"controller", controller}};
     auto total = [&](const char* result) {
-      return m.GetCounter("controller_runtime_reconcile_total", "Reconciles, by what came of them.",
+      return m.GetCounter("controller_runtime_reconcile_total", "Reconciles, by result.",
                           {{"controller", controller}, {"result", result}});
     };
     success = total("success"), requeue = total("requeue"), requeue_after = total("requeue_after"),
     error = total("error");
-    errors = m.GetCounter("controller_runtime_reconcile_errors_total", "Reconciles that gave an error.", labels);
+    errors = m.GetCounter("controller_runtime_reconcile_errors_total", "Reconciles that returned an error.", labels);
     await_timeouts = m.GetCounter("rempart_await_timeouts_total",
                                   "Keys reconciled although a cache had not seen our last write after 10 s.", labels);
     time =
@@ -80,7 +80,7 @@ struct Runner::Impl {
       if (key->controller < controllers.size()) {
         Handle(*key, controllers[key->controller], stop);
       } else {
-        log::Error("a bug: a key of no controller",
+        log::Error("a bug: a queued key has no controller",
                    {{"number", static_cast<int>(key->controller)}, {"object", key->object.ToString()}});
       }
       queue.Done(*key);
@@ -96,7 +96,7 @@ struct Runner::Impl {
         {{"controller", registered.controller.name}, {"object", key.object.ToString()}, {"reconcile_id", id}});
     if (verdict == Awaits::Verdict::kTimedOut) {
       registered.metrics.await_timeouts.Add();
-      log::Warn("a cache has not seen our last write after 10 s: going on with what it has");
+      log::Warn("a cache has not seen our last write after 10 s: reconciling with stale data");
     }
     const MonoTime begun = clock.Mono();
     registered.metrics.active.Add(1);
@@ -117,7 +117,7 @@ struct Runner::Impl {
     } catch (const std::exception& e) {
       return Fail(Error::Internal(std::string("exception in the reconciler: ") + e.what()));
     } catch (...) {
-      return Fail(Error::Internal("exception in the reconciler, of no known type"));
+      return Fail(Error::Internal("unknown exception in the reconciler"));
     }
   }
 
@@ -136,13 +136,13 @@ struct Runner::Impl {
         return;
       case ErrorKind::kConflict:
         counts.requeue.Add();
-        log::Debug("conflict: looking again", {{"error", error}});
+        log::Debug("conflict: requeuing", {{"error", error}});
         return queue.AddRateLimited(key, at_least);
       case ErrorKind::kInvalid:
       case ErrorKind::kDenied:
       case ErrorKind::kNotFound: {
         CountError(counts);
-        log::Warn("reconcile failed; only a change would help, retrying slowly",
+        log::Warn("reconcile failed; the error is not transient, retrying slowly",
                   {{"kind", ToString(error.kind)}, {"error", error}});
         queue.Forget(key);
         const double jittered = static_cast<double>(kSlowRetry.count()) * (0.75 + 0.5 * random.Unit());
@@ -199,7 +199,7 @@ void Runner::Run(int workers, std::stop_token stop) {
   try {
     while (static_cast<int>(threads.size()) + 1 < workers) threads.emplace_back([this, stop] { impl_->Work(stop); });
   } catch (const std::system_error& e) {
-    log::Error("cannot start as many workers as asked for",
+    log::Error("cannot start all requested workers",
                {{"asked", workers}, {"started", threads.size() + 1}, {"error", e.what()}});
   }
   impl_->Work(stop);  // the caller's thread is the last of the workers

@@ -65,12 +65,12 @@ void StoreBase::LogLeftOut(View object, const Error& error) {
   const ObjectKey key{std::string(metadata["namespace"].Str()), std::string(metadata["name"].Str())};
   if (logged_.size() >= kMaxLogged) logged_.clear();
   if (!logged_.insert(ObjectKeyHash{}(key)).second) return;
-  log::Warn("an object cannot be read and is left out",
+  log::Warn("skipped an object that cannot be decoded",
             {{"store", name_}, {"object", key.ToString()}, {"error", error}});
 }
 
 void StoreBase::LogStale(std::uint64_t answered) const {
-  log::Warn("a full state older than what was seen is left out",
+  log::Warn("ignored a list that is older than the cache",
             {{"store", name_}, {"answered", answered}, {"seen", seen()}});
 }
 

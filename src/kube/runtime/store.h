@@ -194,10 +194,10 @@ std::size_t Store<T>::size() const {
 // The object as a projection; null where it is not to be kept.
 template <class T>
 typename Store<T>::Ptr Store<T>::Decoded(View object, const Meta& meta) {
-  Result<T> decoded = Fail(Error::Internal("the decoder gave nothing"));
+  Result<T> decoded = Fail(Error::Internal("the decoder returned nothing"));
   if (Status called = Guarded("decoder", [&] { decoded = decode_(object); }); !called) decoded = Fail(called.error());
   if (decoded && (decoded->meta.key != meta.key || decoded->meta.resource_version != meta.resource_version)) {
-    decoded = Fail(Error::Internal("the decoder gave another object's metadata"));
+    decoded = Fail(Error::Internal("the decoder returned another object's metadata"));
   }
   if (decoded) return std::make_shared<const T>(std::move(*decoded));
   if (decoded.error().kind != ErrorKind::kNotFound) LogLeftOut(object, decoded.error());

@@ -57,9 +57,9 @@ struct WatchDecoder::Impl {
     if (!event) return Fail(std::move(event).error().While("read a watch event"));
     auto type = EventTypeOf((*event)["type"].Str());
     if (!type)
-      return Fail(Error::Invalid("read a watch event: type is none of ADDED, MODIFIED, DELETED, BOOKMARK, ERROR"));
+      return Fail(Error::Invalid("read a watch event: type is not one of ADDED, MODIFIED, DELETED, BOOKMARK, ERROR"));
     View object = (*event)["object"];
-    if (!object.IsObject()) return Fail(Error::Invalid("read a watch event: object is no JSON object"));
+    if (!object.IsObject()) return Fail(Error::Invalid("read a watch event: object is not a JSON object"));
     return on_event({*type, object, document.mended()});
   }
 

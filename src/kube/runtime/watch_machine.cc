@@ -21,7 +21,7 @@ bool IsFailure(const Error& error) { return error.http_status >= 500; }
 
 Error Stale(std::uint64_t answered, std::uint64_t seen) {
   Error error = Error::Transient("the server answered with the state at resource version " + std::to_string(answered) +
-                                 ", which is older than " + std::to_string(seen) + " that was seen already");
+                                 ", which is older than " + std::to_string(seen) + ", the latest one seen");
   error.reason = "Stale";
   return error;
 }

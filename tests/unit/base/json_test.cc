@@ -27,7 +27,7 @@ TEST(ParseJson, NamesThatComeTwiceWhereThatIsAsked) {
                            R"([{"a":1},{"a":1,"\u0061":1}])"}) {
     const auto parsed = ParseJson(text, kUnique);
     ASSERT_FALSE(parsed) << text;
-    EXPECT_EQ(parsed.error().message, "JSON: the member \"a\" is there twice");
+    EXPECT_EQ(parsed.error().message, "JSON: duplicate key \"a\"");
   }
   EXPECT_FALSE(ParseJson(R"({"a":1)", kUnique));
 }

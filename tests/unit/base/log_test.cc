@@ -200,11 +200,11 @@ TEST_F(LogTest, AFullPipeWithoutReaderDelaysButDoesNotBlock) {
 TEST(LogParse, LevelsAndFormats) {
   EXPECT_EQ(log::ParseLevel("debug").value(), log::Level::kDebug);
   EXPECT_EQ(log::ParseLevel("error").value(), log::Level::kError);
-  EXPECT_EQ(log::ParseLevel("verbose").error().message, "log level \"verbose\" is none of debug, info, warn, error");
+  EXPECT_EQ(log::ParseLevel("verbose").error().message, "log level \"verbose\" is not one of debug, info, warn, error");
   EXPECT_FALSE(log::ParseLevel("INFO"));
   EXPECT_EQ(log::ParseFormat("json").value(), log::Format::kJson);
   EXPECT_EQ(log::ParseFormat("console").value(), log::Format::kConsole);
-  EXPECT_EQ(log::ParseFormat("xml").error().message, "log format \"xml\" is none of json, console");
+  EXPECT_EQ(log::ParseFormat("xml").error().message, "log format \"xml\" is not one of json, console");
 }
 
 }  // namespace

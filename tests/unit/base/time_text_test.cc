@@ -184,12 +184,12 @@ TEST(ParseDuration, RefusesWithAReason) {
       {"0x10s", "unit"},
       {"10 minutes", "unit"},
       {"forever", "number"},
-      {"9223372036854775808ns", "too long a time"},
-      {"2562047h47m16.854775808s", "too long a time"},
-      {"2562048h", "too long a time"},
-      {"99999999999999999999999h", "too long a time"},
-      {"18446744073709551616ns", "too long a time"},
-      {"5124095576030431h", "too long a time"},
+      {"9223372036854775808ns", "out of range"},
+      {"2562047h47m16.854775808s", "out of range"},
+      {"2562048h", "out of range"},
+      {"99999999999999999999999h", "out of range"},
+      {"18446744073709551616ns", "out of range"},
+      {"5124095576030431h", "out of range"},
       {"1\xb5s", "unit"},
   };
   for (const auto& c : kCases) {

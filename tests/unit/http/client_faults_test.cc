@@ -260,7 +260,7 @@ TEST(ClientBounds, OverTlsABodyWithoutLengthEndsOnlyWithAWord) {
   const auto response = Connect(server)->Send({.target = "/"}, {});
   ASSERT_FALSE(response) << "whoever can cut a connection could shorten the answer";
   EXPECT_EQ(response.error().kind, ErrorKind::kTransient);
-  EXPECT_THAT(response.error().message, HasSubstr("the answer was cut short: the server closed the connection"));
+  EXPECT_THAT(response.error().message, HasSubstr("the response was truncated: the server closed the connection"));
 }
 
 TEST(ClientBounds, RefusedConnectionsAndUnknownNamesAreTransient) {

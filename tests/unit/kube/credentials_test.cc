@@ -221,9 +221,9 @@ TEST_F(ExecTest, RejectedRunsItAgainButNotForEveryThreadsAnswer) {
 }
 
 TEST_F(ExecTest, AFailureIsKeptForAMoment) {
-  failure_ = Error::Denied("plugin: ended with status 1");
-  EXPECT_EQ(Header(), "error: plugin: ended with status 1");
-  EXPECT_EQ(Header(), "error: plugin: ended with status 1");
+  failure_ = Error::Denied("plugin: exited with status 1");
+  EXPECT_EQ(Header(), "error: plugin: exited with status 1");
+  EXPECT_EQ(Header(), "error: plugin: exited with status 1");
   EXPECT_EQ(runs_, 1);
   failure_.reset();
   clock_.Advance(seconds(5));
@@ -240,10 +240,10 @@ TEST_F(ExecTest, AnExpiredCredentialIsRefused) {
 TEST_F(ExecTest, StrangeAnswersAreRefusedWithoutQuotingThem) {
   const std::string v1 = R"("apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential")";
   const std::pair<std::string, std::string> kCases[] = {
-      {"", "no JSON object"},
-      {"hunter2", "no JSON object"},
-      {"[\"hunter2\"]", "no JSON object"},
-      {"{" + v1 + ",\"status\":{\"token\":\"hunter2\"}} trailing", "no JSON object"},
+      {"", "not a JSON object"},
+      {"hunter2", "not a JSON object"},
+      {"[\"hunter2\"]", "not a JSON object"},
+      {"{" + v1 + ",\"status\":{\"token\":\"hunter2\"}} trailing", "not a JSON object"},
       {R"({"kind":"Secret","status":{"token":"hunter2"}})", "kind is not ExecCredential"},
       {R"({"kind":"ExecCredential","apiVersion":"client.authentication.k8s.io/v1beta1","status":{"token":"hunter2"}})",
        "apiVersion is not"},
@@ -251,9 +251,9 @@ TEST_F(ExecTest, StrangeAnswersAreRefusedWithoutQuotingThem) {
       {"{" + v1 + ",\"status\":[\"hunter2\"]}", "without status"},
       {"{" + v1 + ",\"status\":{}}", "neither a token nor"},
       {"{" + v1 + ",\"status\":{\"token\":5}}", "neither a token nor"},
-      {"{" + v1 + ",\"status\":{\"token\":\"hunter2\\r\\nX: y\"}}", "characters that no token has"},
+      {"{" + v1 + ",\"status\":{\"token\":\"hunter2\\r\\nX: y\"}}", "invalid characters"},
       {"{" + v1 + ",\"status\":{\"clientKeyData\":\"hunter2\"}}", "only one of"},
-      {"{" + v1 + ",\"status\":{\"token\":\"hunter2\",\"expirationTimestamp\":\"tomorrow\"}}", "no RFC 3339 time"},
+      {"{" + v1 + ",\"status\":{\"token\":\"hunter2\",\"expirationTimestamp\":\"tomorrow\"}}", "not an RFC 3339 time"},
   };
   for (const auto& [output, says] : kCases) {
     output_ = output;

@@ -91,12 +91,12 @@ TEST_F(ExecPluginTest, FailureQuotesStandardErrorWithoutSecrets) {
   ASSERT_FALSE(failed);
   EXPECT_EQ(failed.error().kind, ErrorKind::kDenied);
   const std::string& m = failed.error().message;
-  EXPECT_NE(m.find("ended with status 3: session of account 12345 expired: run aws sso login (/usr/share/doc/aws)"),
+  EXPECT_NE(m.find("exited with status 3: session of account 12345 expired: run aws sso login (/usr/share/doc/aws)"),
             std::string::npos)
       << m;
   EXPECT_EQ(m.find("eyJhb"), std::string::npos) << m;
   EXPECT_EQ(m.find("hunter2"), std::string::npos) << m;
-  EXPECT_NE(Run(Script("kill -9 $$")).error().message.find("was ended by signal 9"), std::string::npos);
+  EXPECT_NE(Run(Script("kill -9 $$")).error().message.find("was killed by signal 9"), std::string::npos);
 }
 
 TEST_F(ExecPluginTest, TooSlowIsKilledWithItsChildren) {
@@ -106,7 +106,7 @@ TEST_F(ExecPluginTest, TooSlowIsKilledWithItsChildren) {
   ASSERT_FALSE(slow);
   EXPECT_LT(std::chrono::steady_clock::now() - before, std::chrono::seconds(20));
   EXPECT_EQ(slow.error().kind, ErrorKind::kTransient);
-  EXPECT_NE(slow.error().message.find("gave no answer within 300 ms"), std::string::npos);
+  EXPECT_NE(slow.error().message.find("timed out after 300 ms"), std::string::npos);
   EXPECT_EQ(slow.error().message.find("hunter2"), std::string::npos);
   // SIGKILL was sent; the orphan is gone, or dead and not yet reaped by its new parent.
   const std::string child = Read("child");

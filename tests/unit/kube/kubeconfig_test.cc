@@ -160,7 +160,7 @@ TEST(Kubeconfig, Refusals) {
       {File("{}", "{}"), "clusters[k].cluster.server is missing"},
       {File("{sever: 'https://h'}", "{}"), "cluster.server is missing: write https://host:port (there is a \"sever\")"},
       {File("[]", "{}"), "clusters[k].cluster must be a mapping"},
-      {File("{server: [a]}", "{}"), "cluster.server must be a text"},
+      {File("{server: [a]}", "{}"), "cluster.server must be a string"},
       {File("{server: 'https://h', insecure-skip-tls-verify: maybe}", "{}"),
        "insecure-skip-tls-verify is not supported"},
       {File("{server: 'https://h', certificate-authority-data: '%%%%'}", "{}"),
@@ -175,18 +175,18 @@ TEST(Kubeconfig, Refusals) {
       {File(kPlainCluster, "{auth-provider: {name: gcp}}"), "user.auth-provider is not supported"},
       {File(kPlainCluster, "{token: hunter2, as: root}"), "as is not supported here"},
       {File(kPlainCluster, "{token: \"hunter2\\r\\nX: y\"}"), "user.token has characters"},
-      {File(kPlainCluster, "{token: [hunter2]}"), "user.token must be a text"},
+      {File(kPlainCluster, "{token: [hunter2]}"), "user.token must be a string"},
       {File(kPlainCluster, "{client-certificate: x}"), "user.client-key is missing"},
       {File(kPlainCluster, "{client-key: x}"), "user.client-certificate is missing"},
       {File(kPlainCluster, "{client-key-data: aHVudGVyMg==}"), "client-key-data must be the base64 of a PEM"},
       {File(kPlainCluster, "{exec: {apiVersion: client.authentication.k8s.io/v1alpha1, command: x}}"),
-       "user.exec.apiVersion is \"client.authentication.k8s.io/v1alpha1\": want client.authentication.k8s.io/v1 or "
+       "user.exec.apiVersion is \"client.authentication.k8s.io/v1alpha1\": expected client.authentication.k8s.io/v1 or "
        "v1beta1"},
       {File(kPlainCluster, "{exec: {apiVersion: client.authentication.k8s.io/v1}}"), "user.exec.command is missing"},
       {File(kPlainCluster, exec + ", interactiveMode: Always}}"), "interactiveMode: Always is not supported here"},
       {File(kPlainCluster, exec + ", interactiveMode: Perhaps}}"), "interactiveMode must be"},
       {File(kPlainCluster, exec + ", args: x}}"), "user.exec.args must be a list"},
-      {File(kPlainCluster, exec + ", args: [[x]]}}"), "user.exec.args must be a list of texts"},
+      {File(kPlainCluster, exec + ", args: [[x]]}}"), "user.exec.args must be a list of strings"},
       {File(kPlainCluster, exec + ", env: [{value: hunter2}]}}"), "user.exec.env.name must be set"},
       {File(kPlainCluster, exec + ", env: [{name: A=B, value: hunter2}]}}"), "user.exec.env.name must be set"},
       {File(kPlainCluster, exec + ", env: [x]}}"), "user.exec.env must be a mapping"},
@@ -323,7 +323,7 @@ TEST_F(LoadConfigTest, OrderOfSources) {
   const auto file = [](const std::string& host) { return File("{server: 'https://" + host + "'}", "{}"); };
   EXPECT_EQ(Load().error().kind, ErrorKind::kNotFound);
   env_["HOME"] = dir_ / "home";
-  EXPECT_NE(Load().error().message.find("no way to the API server"), std::string::npos);
+  EXPECT_NE(Load().error().message.find("no cluster configuration found"), std::string::npos);
   dir_.Write("home/.kube/config", file("home"));
   EXPECT_EQ(Load().value().server, "https://home:443");
   InCluster();

@@ -44,7 +44,7 @@ class UserConfigTest : public testing::Test {
 
 // As with kubectl, a kubeconfig overrides the in-cluster configuration.
 TEST_F(UserConfigTest, TheKubeconfigComesFirst) {
-  EXPECT_THAT(Load().error().message, HasSubstr("no way to the API server"));
+  EXPECT_THAT(Load().error().message, HasSubstr("no cluster configuration found"));
   InCluster();
   EXPECT_EQ(Load()->config.server, "https://10.0.0.1:443");
   env_["HOME"] = dir_ / "home";
@@ -80,7 +80,7 @@ TEST_F(UserConfigTest, TakesTheServersNameItsProxyAndWhoIsMeant) {
   EXPECT_THAT(Load({.kubeconfig = dir_.Write("bad", File("https://h", "", "as: \"a\\nX: y\""))}).error().message,
               HasSubstr("user.as cannot be sent"));
   EXPECT_THAT(Load({.kubeconfig = dir_.Write("bad", File("https://h", "", "as-groups: [a]"))}).error().message,
-              HasSubstr("user.as is missing beside its uid and groups"));
+              HasSubstr("user.as is missing: as-uid, as-groups and as-user-extra require it"));
 }
 
 TEST_F(UserConfigTest, ProxyOfTheEnvironment) {

@@ -32,15 +32,15 @@ TEST(LabelSelector, HasTheMeaningOfKubernetes) {
 TEST(LabelSelector, WhatCannotBeReadIsNamed) {
   const std::pair<const char*, const char*> cases[] = {
       {"[]", "selector: is not an object"},
-      {R"({"matchlabels": {}})", "matchlabels: is not known"},
+      {R"({"matchlabels": {}})", "matchlabels: is an unknown field"},
       {R"({"matchLabels": []})", "matchLabels: is not a map"},
-      {R"({"matchLabels": {"a": 1}})", "matchLabels.a: is not a text"},
+      {R"({"matchLabels": {"a": 1}})", "matchLabels.a: is not a string"},
       {R"({"matchExpressions": {}})", "matchExpressions: is not a list"},
       {R"({"matchExpressions": [1]})", "matchExpressions[0].key: is missing"},
       {R"({"matchExpressions": [{"key": "a", "operator": "in", "values": ["b"]}]})", "matchExpressions[0].operator"},
       {R"({"matchExpressions": [{"key": "a", "operator": "In"}]})", "matchExpressions[0].values: is empty"},
       {R"({"matchExpressions": [{"key": "a", "operator": "Exists", "values": ["b"]}]})", "must be empty"},
-      {R"({"matchExpressions": [{"key": "a", "operator": "In", "values": [1]}]})", "has what is not a text"},
+      {R"({"matchExpressions": [{"key": "a", "operator": "In", "values": [1]}]})", "has a value that is not a string"},
   };
   for (const auto& [selector, said] : cases) {
     const auto made = LabelSelector::Of(Json::parse(selector));

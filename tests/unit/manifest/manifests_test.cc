@@ -110,7 +110,7 @@ TEST(ReadDocument, OneThatCannotBeReadLeavesTheOthers) {
       {"\xff\xfe"
        "a\n",
        "not UTF-8"},
-      {"just text\n", "@6: the document is a text"},
+      {"just text\n", "@6: the document is a string"},
       {"- 1\n", "@6: the document is a list"},
       {"1\n", "@6: the document is a number"},
       {"true\n", "@6: the document is a boolean"},
@@ -128,7 +128,7 @@ TEST(ReadDocument, OneThatCannotBeReadLeavesTheOthers) {
       {"apiVersion: v1\nkind: List\nitems:\n- a: 1\n", "@9: items[0] has no apiVersion"},
       {"apiVersion: v1\nkind: List\nitems:\n- null\n", "@9: items[0] is null"},
       {"%YAML 1.2\n", "YAML: "},
-      {"a: .inf\n", "@6: YAML: a number that JSON does not have"},
+      {"a: .inf\n", "@6: YAML: a number that JSON cannot represent"},
       {"a: " + std::string(200, '[') + std::string(200, ']') + "\n", "@6: YAML: nested deeper than 100"},
       {"a: [[1\n", "@7: YAML: did not find expected"},
       {"a: 'x\n", "YAML: found unexpected end of stream"},
@@ -152,7 +152,7 @@ TEST(ReadDocument, Utf16IsReadByItsMark) {
     EXPECT_THAT(ReadAll(wide.substr(0, 2) + (big ? std::string("\xD8\0", 2) : std::string("\0\xD8", 2))).problems,
                 ElementsAre(HasSubstr("@1: cannot be read: UTF-16")))
         << "half a character";
-    EXPECT_THAT(ReadAll(wide.substr(2)).problems, ElementsAre(HasSubstr("a zero byte, as UTF-16 has")));
+    EXPECT_THAT(ReadAll(wide.substr(2)).problems, ElementsAre(HasSubstr("a zero byte, so the text may be UTF-16")));
   }
 }
 

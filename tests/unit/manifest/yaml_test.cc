@@ -193,9 +193,9 @@ TEST(Yaml, MergeKeys) {
       {"x: &x {a: 1}\np:\n  a: 2\n  <<: *x\n", "put << first"},
       {"p:\n  <<: {a: 1}\n  a: 2\n  a: 3\n", "line 4: a duplicate key"},
       {"p:\n  <<: {}\n  <<: {}\n", "line 3: << twice"},
-      {"p:\n  <<: 1\n", "wants a mapping"},
-      {"p:\n  <<: [1]\n", "wants a mapping"},
-      {"p:\n  <<:\n", "wants a mapping"},
+      {"p:\n  <<: 1\n", "requires a mapping"},
+      {"p:\n  <<: [1]\n", "requires a mapping"},
+      {"p:\n  <<:\n", "requires a mapping"},
   };
   for (const auto& [text, says] : kRefused) {
     const auto doc = ParseYaml(text, YamlScalars::kKubernetes);
@@ -261,8 +261,7 @@ TEST(Yaml, BoundsWhatAnchorsKeep) {
   };
   const auto doc = ParseYaml(nested(3, 500), YamlScalars::kText, {.max_nodes = 1000});
   ASSERT_FALSE(doc);
-  EXPECT_NE(doc.error().message.find("line 1: anchors within one another that hold more than 1000 values"),
-            std::string::npos)
+  EXPECT_NE(doc.error().message.find("line 1: nested anchors that hold more than 1000 values"), std::string::npos)
       << doc.error().message;
   // One around all that there may be, any number side by side, and a name that is used again.
   const YamlLimits kLimits{.max_nodes = 1000};
@@ -296,15 +295,16 @@ TEST(Yaml, BoundsTheTextThatIsCopied) {
   for (const std::string& bomb : bombs) {
     const auto doc = ParseYaml(bomb, YamlScalars::kText, {.max_nodes = 1000});
     ASSERT_FALSE(doc) << bomb.substr(bomb.find('['));
-    EXPECT_NE(doc.error().message.find("more than 1000 values (aliases expanded, 64 bytes of their text as one)"),
-              std::string::npos)
+    EXPECT_NE(
+        doc.error().message.find("more than 1000 values (aliases expanded, 64 bytes of their text count as one value)"),
+        std::string::npos)
         << doc.error().message;
     const auto more = ParseYaml(bomb, YamlScalars::kText, {.max_nodes = 3000});
     EXPECT_TRUE(more) << more.error().message;
   }
   const auto kept = ParseYaml("&a [&b [&c [" + kilobytes + "]]]\n", YamlScalars::kText, {.max_nodes = 250});
   ASSERT_FALSE(kept);
-  EXPECT_NE(kept.error().message.find("anchors within one another"), std::string::npos) << kept.error().message;
+  EXPECT_NE(kept.error().message.find("nested anchors"), std::string::npos) << kept.error().message;
   // What is written out is bounded by the size of the text.
   EXPECT_TRUE(ParseYaml("a: " + kilobytes + "\n", YamlScalars::kText, {.max_nodes = 3}));
 }

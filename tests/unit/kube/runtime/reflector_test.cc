@@ -75,7 +75,7 @@ TEST_F(ReflectorTest, TakesAFullStateThenWatches) {
 }
 
 Error Silent() {
-  Error error = Error::Transient("the answer was cut short: no answer within 90000 ms");
+  Error error = Error::Transient("the response was truncated: no answer within 90000 ms");
   error.reason = http::kSilent;
   return error;
 }

@@ -186,7 +186,7 @@ TEST_F(StoreTest, WhatCannotBeReadIsLeftOutAndLoggedOnceAnObject) {
   EXPECT_EQ(store.seen(), 21u);
   EXPECT_THAT(Told(), ElementsAre("->b@4", "b@4>-"));
   int left_out = 0;
-  for (const auto& line : log_lines) left_out += line.find("left out") != std::string::npos;
+  for (const auto& line : log_lines) left_out += line.find("cannot be decoded") != std::string::npos;
   EXPECT_EQ(left_out, 3) << testing::PrintToString(log_lines);
   Apply(Json("a", 30));
   EXPECT_THAT(Told(), ElementsAre("->a@30"));

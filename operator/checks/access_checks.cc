@@ -21,16 +21,17 @@ Verdict AccessReviewed(const Context& in) {
 Verdict TenantIsolation(const Context& in) {
   constexpr std::string_view kClause = "9.7.a";
   if (const auto open = OpenAccess(in.region); !open.empty())
-    return Verdict::Violated(in.Say("RBAC opens tenants' data to other tenants: {}.",
-                                    "RBAC ouvre les données des locataires à d'autres : {}.", Examples(open)));
+    return Verdict::Violated(in.Say("RBAC gives tenants access to other tenants' data: {}.",
+                                    "RBAC donne à des locataires l'accès aux données des autres : {}.",
+                                    Examples(open)));
   // Any pod of a namespace can run as any of its accounts.
   if (const auto wide = TenantControllerAccess(in.region, false); !wide.empty())
-    return Verdict::Violated(in.Say(
-        "A tenant's service account reaches other tenants' data. For a controller that serves them all, label its "
-        "binding {}=true: {}.",
-        "Un compte de service d'un locataire atteint les données des autres. Pour un contrôleur commun à tous, "
-        "étiquetez sa liaison {}=true : {}.",
-        access::kSharedControllerLabel, Examples(wide)));
+    return Verdict::Violated(
+        in.Say("A tenant's service account can access other tenants' data. For a controller that serves them all, "
+               "label its binding {}=true: {}.",
+               "Un compte de service d'un locataire peut accéder aux données des autres. Pour un contrôleur commun à "
+               "tous, étiquetez sa liaison {}=true : {}.",
+               access::kSharedControllerLabel, Examples(wide)));
   if (const Required rbac = in.RequireRbac(); !rbac) return rbac.error();
   const std::string_view level = api::LevelOf(in.rules.pod_security);
   if (level.empty())
@@ -41,13 +42,15 @@ Verdict TenantIsolation(const Context& in) {
   if (!evidence) return evidence.error();
   Verdict verdict = in.HoldsWhereGoverned(
       *evidence,
-      in.Say("Every tenant's pod meets the Pod Security level {}. No RBAC binding opens a namespace to everybody.",
-             "Chaque pod de locataire respecte le niveau Pod Security {}. Aucune liaison RBAC n'ouvre un espace de "
-             "noms à tous.",
-             level));
+      in.Say(
+          "Every tenant's pod meets the Pod Security level {}. No RBAC binding gives everybody access to a namespace.",
+          "Chaque pod de locataire respecte le niveau Pod Security {}. Aucune liaison RBAC n'ouvre un espace de "
+          "noms à tous.",
+          level));
   if (const auto wide = TenantControllerAccess(in.region, true); !wide.empty())
-    verdict.LeaveOut(in.Say("Service accounts in governed namespaces that reach the others: {}.",
-                            "Comptes de service d'espaces gouvernés qui atteignent les autres : {}.", Examples(wide)));
+    verdict.LeaveOut(in.Say("Service accounts in governed namespaces that can access the others: {}.",
+                            "Comptes de service d'espaces gouvernés qui peuvent accéder aux autres : {}.",
+                            Examples(wide)));
   return verdict;
 }
 

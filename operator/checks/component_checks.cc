@@ -74,10 +74,11 @@ Verdict ProgramAvailable(const Context& in, const Program& program) {
       verdict.LeaveOut(
           in.Say("Unavailable replicas: {}.", "Répliques indisponibles : {}.", installed->replicas - ready));
     if (is_installed && installed->replicas == 1 && program.component == "keys")
-      verdict.LeaveOut(in.Say(
-          "The key service has one replica: a drain stops all keys until a node in its volume's zone runs it again.",
-          "Le service de clés n'a qu'une réplique : un drain arrête toutes les clés, jusqu'à son redémarrage dans la "
-          "zone de son volume."));
+      verdict.LeaveOut(
+          in.Say("The key service has one replica: a node drain makes all keys unavailable until it restarts in its "
+                 "volume's zone.",
+                 "Le service de clés n'a qu'une réplique : le drain de son nœud rend toutes les clés indisponibles "
+                 "jusqu'à son redémarrage dans la zone de son volume."));
     return verdict;
   }
   const auto& regions = in.facts.region_names;

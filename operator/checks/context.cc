@@ -157,7 +157,8 @@ Required Context::RequireRules(std::string_view clause, std::initializer_list<ku
     oldest = std::min(oldest, one->oldest_);
   }
   if (!RegionReady(*this).holds())
-    return std::unexpected(Verdict::Unknown(Say("The region needs attention.", "La région demande de l'attention.")));
+    return std::unexpected(
+        Verdict::Unknown(Say("The region needs attention.", "La région nécessite une intervention.")));
   for (const Verdict& one : {PoliciesInPlace(*this), NamespacesGoverned(*this)})
     if (!one.holds()) return std::unexpected(one.unreadable() ? one : Verdict::Unknown(one.message()));
   if (region.governed.empty())
@@ -174,10 +175,9 @@ Verdict Context::NotConfigured(std::string_view clause, std::string message) con
 
 Verdict Context::HoldsWhereGoverned(Evidence evidence, std::string message) const {
   return Verdict::Holds(evidence, std::move(message))
-      .LeaveOut(
-          Say("No rule applies in the exempt namespaces ({}), or in those of no region ({}).",
-              "Aucune règle ne s'applique dans les espaces de noms exemptés ({}), ni dans ceux d'aucune région ({}).",
-              fmt::join(region.exempt, ", "), status.in_no_region.value_or(0)));
+      .LeaveOut(Say("No rule applies in the exempt namespaces ({}), or in namespaces without a region ({}).",
+                    "Aucune règle ne s'applique dans les espaces de noms exemptés ({}), ni dans ceux sans région ({}).",
+                    fmt::join(region.exempt, ", "), status.in_no_region.value_or(0)));
 }
 
 }  // namespace rempart::checks

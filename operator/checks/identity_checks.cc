@@ -17,21 +17,21 @@ using Identity = api::RegionRules::Identity;
 std::optional<Verdict> FindWayAroundLogin(const Context& in, const Identity& identity) {
   for (const char* everybody : {"group:system:authenticated", "group:system:serviceaccounts"})
     if (std::ranges::count(identity.except, everybody) > 0)
-      return Verdict::Violated(in.Say("Remove {} from spec.access.identity.except: it is open to every tenant.",
-                                      "Retirez {} de spec.access.identity.except : il est ouvert à tout locataire.",
+      return Verdict::Violated(in.Say("Remove {} from spec.access.identity.except: it exempts every tenant.",
+                                      "Retirez {} de spec.access.identity.except : il exempte tous les locataires.",
                                       everybody));
   if (const auto people = ImpersonationOfExcepted(in.region, identity); !people.empty())
-    return Verdict::Violated(in.Say(
-        "People can impersonate an excepted service account. Move it to a namespace that they cannot edit: {}.",
-        "Des personnes peuvent emprunter un compte de service exempté. Déplacez-le dans un espace de noms qu'elles "
-        "ne peuvent pas modifier : {}.",
-        Examples(people)));
+    return Verdict::Violated(
+        in.Say("People can impersonate an exempt service account. Move it to a namespace that they cannot edit: {}.",
+               "Des personnes peuvent usurper l'identité d'un compte de service exempté. Déplacez-le dans un espace de "
+               "noms qu'elles ne peuvent pas modifier : {}.",
+               Examples(people)));
   if (const auto users = AccessWithoutIssuer(in.region, identity, "User"); !users.empty())
     return Verdict::Violated(
-        in.Say("Users of no issuer can still read. List components and break-glass accounts in "
+        in.Say("Users from no listed issuer still have read access. List components and break-glass accounts in "
                "spec.access.identity.except, and remove the other bindings: {}.",
-               "Des utilisateurs sans émetteur peuvent encore lire. Listez les composants et les comptes de secours "
-               "dans spec.access.identity.except, et retirez les autres liaisons : {}.",
+               "Des utilisateurs sans émetteur désigné ont encore un accès en lecture. Listez les composants et les "
+               "comptes de secours dans spec.access.identity.except, et retirez les autres liaisons : {}.",
                Examples(users)));
   return std::nullopt;
 }
@@ -122,7 +122,7 @@ Verdict MultiFactorLogin(const Context& in) {
              in.Say("Writes and exec need a login for which the issuer states a second factor.",
                     "Les écritures et exec exigent une connexion dont l'émetteur atteste un second facteur."))
       .LeaveOut(
-          in.Say("A method such as otp or hwk is taken to follow a password. Only the value mfa states that.",
+          in.Say("A method such as otp or hwk is assumed to follow a password. Only the value mfa states that.",
                  "Une méthode comme otp ou hwk est supposée suivre un mot de passe. Seule la valeur mfa l'affirme."));
 }
 

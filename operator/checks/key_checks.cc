@@ -46,9 +46,10 @@ Verdict LocalKeys(const Context& in) {
                                     "Des clés manquent dans le HSM : {}. Restaurez une sauvegarde.",
                                     Examples(missing)));
   if (!stopped.empty())
-    return Verdict::Violated(in.Say("Keys that have served are unusable: {}. See their Ready condition.",
-                                    "Des clés qui ont servi sont inutilisables : {}. Voir leur condition Ready.",
-                                    Examples(stopped)));
+    return Verdict::Violated(
+        in.Say("Keys that were in service are now unusable: {}. See their Ready condition.",
+               "Des clés qui étaient en service sont devenues inutilisables : {}. Voir leur condition Ready.",
+               Examples(stopped)));
   for (const KeyFacts& key : in.facts.keys)
     if (key.reason == "NoRegion" && key.has_served) waiting.push_back(key.ns + "/" + key.name);
   const std::string unusable =
@@ -71,12 +72,14 @@ Verdict LocalKeys(const Context& in) {
                         wrapped ? in.Say("key service", "service de clés") : "HSM", active, unusable));
   verdict.LeaveOut(
       wrapped
-          ? in.Say("Wrapped keys are in no HSM, but in the service's memory. Whoever has etcd or its backups, and can "
-                   "use the root key, has them, also after their destruction.",
-                   "Les clés enveloppées ne sont pas dans un HSM, mais dans la mémoire du service. Qui a etcd ou ses "
-                   "sauvegardes, et l'usage de la clé racine, les détient, même après leur destruction.")
+          ? in.Say(
+                "Wrapped keys are in the service's memory, not in an HSM. Anyone who can read etcd or its backups, and "
+                "use the root key, can recover them, even after their destruction.",
+                "Les clés enveloppées ne sont pas dans un HSM, mais dans la mémoire du service. Quiconque peut lire "
+                "etcd ou ses sauvegardes, et utiliser la clé racine, peut les récupérer, même après leur destruction.")
           : in.Say("The HSM itself was not inspected. With SoftHSM, whoever has a backup and the PIN has the keys.",
-                   "Le HSM lui-même n'a pas été inspecté. Avec SoftHSM, une sauvegarde et le PIN donnent les clés."));
+                   "Le HSM lui-même n'a pas été inspecté. Avec SoftHSM, une sauvegarde et le PIN suffisent pour "
+                   "obtenir les clés."));
   if (auto open = WhyStoresAreOpen(in)) verdict.LeaveOut(*std::move(open));
   return verdict;
 }
@@ -141,8 +144,8 @@ Verdict VolumesEncrypted(const Context& in) {
   const Required evidence = in.RequireRules("10.1.a");
   if (!evidence) return evidence.error();
   if (!in.status.heartbeat)
-    return Verdict::Unknown(in.Say("The operator is too old to know requireEncryption.",
-                                   "L'opérateur est trop ancien pour connaître requireEncryption."));
+    return Verdict::Unknown(in.Say("The operator is too old to support requireEncryption.",
+                                   "L'opérateur est trop ancien pour prendre en charge requireEncryption."));
   return in
       .HoldsWhereGoverned(*evidence, in.Say("Volumes use StorageClasses that ask for encryption: {}.",
                                             "Les volumes utilisent des StorageClass qui demandent le chiffrement : {}.",

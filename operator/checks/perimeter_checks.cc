@@ -80,7 +80,7 @@ Verdict PlacementHolds(const Context& in, Evidence evidence, const std::string& 
                             fmt::join(outside, ", ")));
   if (!attested)
     verdict.LeaveOut(
-        in.Say("Nodes need no attestation, so their location may rest on labels alone.",
+        in.Say("Nodes need no attestation, so their location may be based on labels alone.",
                "Aucune attestation n'est exigée : l'emplacement des nœuds peut ne reposer que sur leurs étiquettes."));
   return verdict;
 }
@@ -153,7 +153,7 @@ Verdict PoliciesInPlace(const Context& in) {
                                        "Politiques d'admission liées, en mode {} : {}.", in.status.enforcement, count));
   if (tested->status != "True") verdict.LeaveOut(tested->message + ".");
   if (!in.status.not_probed.empty())
-    verdict.LeaveOut(in.Say("The self-test cannot probe {}.", "L'autotest ne peut pas essayer {}.",
+    verdict.LeaveOut(in.Say("The self-test cannot probe {}.", "L'autotest ne peut pas tester {}.",
                             fmt::join(in.status.not_probed, ", ")));
   return verdict;
 }
@@ -207,7 +207,7 @@ Verdict OwnPodsInRegion(const Context& in) {
                                     Examples(outside, kMaxNamed)));
   // Nodes keep their labels while the operator is down or the region is stalled.
   if (!RegionReady(in).holds())
-    return Verdict::Unknown(in.Say("The region needs attention.", "La région demande de l'attention."));
+    return Verdict::Unknown(in.Say("The region needs attention.", "La région nécessite une intervention."));
   Verdict verdict =
       Verdict::Holds(*evidence, in.Say("Pods of Rempart on qualified nodes: {}.",
                                        "Pods de Rempart sur des nœuds qualifiés : {}.", in.facts.own_pods.size()));

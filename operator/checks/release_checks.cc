@@ -53,7 +53,7 @@ Verdict StagedUpdates(const Context& in) {
     if (one->fails) failing.push_back(one->release);
   if (!failing.empty())
     verdict.LeaveOut(in.Say("Releases that were approved, but whose evidence no longer passes: {}.",
-                            "Versions approuvées dont les preuves ne passent plus : {}.", Examples(failing)));
+                            "Versions approuvées dont les preuves ne sont plus conformes : {}.", Examples(failing)));
   if (!std::ranges::all_of(airlocks, &AirlockFacts::scans))
     verdict.LeaveOut(
         in.Say("A release may need no vulnerability scan: see its Airlock's spec.evidence.",

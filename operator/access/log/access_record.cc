@@ -146,12 +146,13 @@ RecordSummary AccessRecord::Finish() {
     problems.push_back(fmt::format(
         "too many requests were open at once; {} are listed only if the input shows their end", untracked_));
   if (coverage_.dropped_grants() > 0)
-    problems.emplace_back("too many grants to track revocations; give fewer files, or -n");
+    problems.emplace_back("too many grants to track revocations; pass fewer files, or use -n");
   summary_.dropped_tokens = coverage_.dropped_tokens();
   // Tokens of other namespaces count too: a dropped token of kube-system would be taken for a component's.
   if (summary_.dropped_tokens > 0)
-    problems.push_back(fmt::format("too many token requests: uses of the oldest {} name no person; give fewer files",
-                                   summary_.dropped_tokens));
+    problems.push_back(fmt::format(
+        "too many token requests: uses of the oldest {} tokens cannot be attributed to a person; pass fewer files",
+        summary_.dropped_tokens));
   return std::move(summary_);
 }
 

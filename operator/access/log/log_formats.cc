@@ -100,7 +100,7 @@ Result<Unwrapped> UnwrapAksRow(const Json& row) {
 Status CheckJsonFormat(const Json& object) {
   if (MemberText(object, "category") == "kube-audit-admin" || MemberText(object, "Category") == "kube-audit-admin" ||
       MemberText(object, "Type") == "AKSAuditAdmin")
-    return Unsupported("AKS's kube-audit-admin, which leaves out reads", "export only the category kube-audit");
+    return Unsupported("AKS's kube-audit-admin, which omits reads", "export only the category kube-audit");
   constexpr std::array<NamePair, 9> kFormats = {{{"protoPayload", "Google Cloud Logging (GKE)"},
                                                  {"hits", "Elasticsearch or OpenSearch"},
                                                  {"_source", "Elasticsearch or OpenSearch"},

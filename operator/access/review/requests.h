@@ -39,7 +39,7 @@ inline constexpr std::array<AccessKindText, 14> kAccessKinds{{
     {"proxy", "send HTTP requests to pods and Services through the API server"},
     {"pods", "create or change pods, also through controllers and TenantWorkloads"},
     {"tokens", "create tokens of service accounts"},
-    {"impersonate", "act as another user, group or service account"},
+    {"impersonate", "impersonate another user, group or service account"},
     {"bind", "grant RBAC permissions without holding them (bind, escalate)"},
     {"nodes-proxy", "call the kubelet, which reaches every pod of its node"},
     {"nodes-log", "read a node's log files from the kubelet, with those of its pods"},

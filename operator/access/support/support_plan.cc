@@ -33,7 +33,7 @@ api::Condition ReadyOf(const api::SupportAccess& access, const std::string& phas
   if (phase == "Revoked") return {"Ready", "False", "Revoked", "the access was revoked"};
   if (!allowed && (has_account || phase == "Requested")) {
     return {"Ready", "False", "SupportNotConfigured",
-            "the namespace is in no region with spec.access.support; outside a region, nothing checks the approver, "
+            "the namespace is not in a region with spec.access.support; outside a region, nothing checks the approver, "
             "and the access may not end"};
   }
   const std::string until = FormatTime(access.until);

@@ -155,7 +155,7 @@ bool StorageMetricsParser::Feed(std::string_view piece) {
     line_ += piece.substr(0, std::min(newline, kMaxLineBytes + 1 - line_.size()));
     piece.remove_prefix(taken);
     if (bytes_ > kMaxBytes) {
-      error_ = fmt::format("the answer is larger than {} MiB", kMaxBytes >> 20);
+      error_ = fmt::format("the response is larger than {} MiB", kMaxBytes >> 20);
     } else if (newline != std::string_view::npos) {
       ParseLine();
       line_.clear();
@@ -185,7 +185,7 @@ void StorageMetricsParser::ParseLine() {
 
 Result<StorageMetrics> StorageMetricsParser::Finish() const {
   if (!error_.empty()) return Fail(Error::Invalid(error_));
-  if (!line_.empty()) return Fail(Error::Invalid("the answer ends in the middle of a line"));
+  if (!line_.empty()) return Fail(Error::Invalid("the response ends in the middle of a line"));
   return metrics_;
 }
 

@@ -60,7 +60,7 @@ Result<access_log::RecordOptions> RecordOptionsOf(const AccessLogArguments& argu
     const auto read = LoadRegionFile(arguments.region_file);
     if (!read) return Fail(read.error());
     identity = read->region.rules.access.identity;
-    if (!identity) return Fail(Error::Invalid("--region: the region has no spec.access.identity: leave the flag out"));
+    if (!identity) return Fail(Error::Invalid("--region: the region has no spec.access.identity: remove the flag"));
   }
   return access_log::RecordOptions{{arguments.ns, arguments.tenant, arguments.components, arguments.proxies},
                                    *since,
@@ -113,7 +113,7 @@ std::string ProblemLines(const access_log::Problems& problems) {
 }  // namespace
 
 CLI::App* AddAccessLogCommand(CLI::App& access, AccessLogArguments& arguments) {
-  auto* log = access.add_subcommand("log", "Show from the API server's audit log who reached a tenant's data");
+  auto* log = access.add_subcommand("log", "Show from the API server's audit log who accessed a tenant's data");
   log->footer(
       "  kubectl rempart access log audit.log audit-*.log.gz -n acme --tenant group:acme-admins\n"
       "\n"
@@ -134,7 +134,8 @@ CLI::App* AddAccessLogCommand(CLI::App& access, AccessLogArguments& arguments) {
       ->allow_extra_args(false);
   log->add_option("--region", arguments.region_file,
                   "A file with the SovereignRegion, to mark logins that its spec.access.identity does not list");
-  AddDurationFlag(*log, "--max-gap", arguments.max_gap, "A longer time without events makes the record incomplete");
+  AddDurationFlag(*log, "--max-gap", arguments.max_gap,
+                  "Longest accepted gap between events; a longer one makes the record incomplete");
   AddDurationFlag(*log, "--since", arguments.since, "Start of the period: a time (RFC 3339), or a duration before now");
   AddDurationFlag(*log, "--until", arguments.until, "End of the period, in the same form");
   log->add_flag("--all", arguments.all, "List each request of components and of the namespace's service accounts");

@@ -167,7 +167,7 @@ std::string SummaryText(const access_log::RecordOptions& options, const access_l
                       summary.entries, summary.denied, summary.covered, summary.uncovered, summary.unknown);
   if (options.identity)
     text += fmt::format(
-        "Not denied, although by an unlisted login: {}. Admission cannot see reads, so it cannot deny them.\n",
+        "Requests by an unlisted login that were not denied: {}. Admission cannot see reads, so it cannot deny them.\n",
         summary.unlisted_logins);
   if (summary.uncovered > 0 && options.identities.tenant.empty())
     text += "The tenant's own people count as uncovered until you name them with -n and --tenant.\n";

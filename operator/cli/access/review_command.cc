@@ -48,7 +48,7 @@ Result<std::vector<RegionIdentity>> ReadRegionIdentities(kube::Api& api, const s
 }  // namespace
 
 CLI::App* AddAccessReviewCommand(CLI::App& access, AccessReviewArguments& arguments) {
-  auto* review = access.add_subcommand("review", "List who can reach a namespace's data, and through which binding");
+  auto* review = access.add_subcommand("review", "List who can access a namespace's data, and through which binding");
   std::string footer = "Kinds of access:\n";
   for (const auto& [name, meaning] : access::kAccessKinds) footer += fmt::format("  {:<14}{}\n", name, meaning);
   review->footer(footer +

@@ -32,14 +32,14 @@ constexpr std::array<std::string_view, 4> kReviewLimits{
     "RBAC does not show the members of groups: ask your identity provider.",
     "Other authorizers (Node, a webhook, a cloud's IAM) can allow more. Admission policies can deny some of this.",
     "Whoever can create pods or tokens, exec or impersonate also gets the access of those service accounts and users.",
-    "Such access to another namespace, like kube-system, gives that of its service accounts. -A shows who has it."};
+    "Such access to another namespace, like kube-system, gives its service accounts' access. -A shows who has it."};
 constexpr std::string_view kExpiredGrantNote =
-    "EXPIRED: the support access has ended, but its binding is left. Only a region's admission policies deny new "
+    "EXPIRED: the support access has ended, but its binding still exists. Only a region's admission policies deny new "
     "tokens. Delete the SupportAccess to remove the binding.";
 
 constexpr std::string_view kIssuerNote =
-    "ISSUER goes by the name's prefix. Admission checks the login for writes and exec, but cannot see reads: a subject "
-    "with NO ISSUER, or without MFA, can still read Secrets and logs if the API server accepts its login.";
+    "ISSUER is derived from the name's prefix. Admission checks the login for writes and exec, but cannot see reads: a "
+    "subject with NO ISSUER, or without MFA, can still read Secrets and logs if the API server accepts its login.";
 
 // Returns what each region that the binding reaches says about the subject.
 std::vector<std::pair<const RegionIdentity*, checks::SubjectLogin>> LoginsOf(const access::RbacBinding& binding,
@@ -242,7 +242,8 @@ std::string ReviewTable(const access::Review& review, const ReviewScope& scope, 
   std::string text =
       fmt::format("Access to {}, by RBAC:\n", ns.empty() ? "all namespaces" : "namespace " + NameCell(ns));
   text += SelectedSubjectsText(scope) + IncompleteText(review) + "\n";
-  text += rows.size() > 1 ? AlignedTable(rows) + "\n" : "No binding that was read gives them a reviewed access.\n\n";
+  text += rows.size() > 1 ? AlignedTable(rows) + "\n"
+                          : "No binding that was read gives them any of the reviewed kinds of access.\n\n";
   if (!scope.subjects.empty()) text += AllowedVerbsTable(review);
   if (has_expired) text += Wrapped("", kExpiredGrantNote, 2, kNoteWidth);
   if (!scope.identities.empty()) text += Wrapped("", kIssuerNote, 2, kNoteWidth);

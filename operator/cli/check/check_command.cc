@@ -23,8 +23,7 @@ void AddUnknown(const Jurisdiction& regions, CheckReport& report) {
     report.problems.push_back(
         {CheckProblem::kNoFile, 0, 0,
          "namespace " + ns +
-             ": neither the cluster nor a Namespace among the manifests says which region it will be in: "
-             "label it there, or give the region with --region FILE"});
+             ": its region is unknown: label the Namespace in the cluster or in the manifests, or pass --region FILE"});
   }
 }
 
@@ -43,12 +42,12 @@ void OnlyNotePodSecurity(CheckReport& report) {
   if (objects.empty()) return;
   std::string names;
   for (const std::string& field : fields) names += (names.empty() ? "" : ", ") + field;
-  report.notes.push_back(
-      {CheckProblem::kNoFile, 0, 0,
-       "Pod Security will deny pods of " + std::to_string(objects.size()) + " of these objects, for their " + names +
-           ": a region has the level restricted unless its spec.podSecurity says otherwise; write "
-           "that into the region's file to make it a violation, and see kubectl rempart explain rule " +
-           rules::kPodSecurityRule});
+  report.notes.push_back({CheckProblem::kNoFile, 0, 0,
+                          "Pod Security will deny pods of " + std::to_string(objects.size()) +
+                              " of these objects, because of their " + names +
+                              ": a region's default level is restricted; set spec.podSecurity in the region's file to "
+                              "report this as a violation, and see kubectl rempart explain rule " +
+                              rules::kPodSecurityRule});
 }
 
 }  // namespace
@@ -89,7 +88,7 @@ CommandResult Check(const CheckArguments& arguments, const CheckDeps& deps) {
   input.paths.insert(input.paths.end(), arguments.paths.begin(), arguments.paths.end());
   if (input.paths.empty()) return Unusable("nothing to check: name files, directories, or - for standard input");
   const auto format = ParseCheckFormat(arguments.format);
-  if (!format) return Unusable("-o " + arguments.format + ": want table, wide, json, sarif, junit or github");
+  if (!format) return Unusable("-o " + arguments.format + ": expected table, wide, json, sarif, junit or github");
 
   const auto regions = Jurisdiction::Of({arguments.region_file, arguments.ns, arguments.kube_version},
                                         {deps.cluster, deps.context, deps.make_judge});

@@ -18,7 +18,7 @@ Result<int> MinorVersionOf(const std::string& kube_version) {
   static const std::regex form(R"([vV]?1\.([0-9]{1,3})(\.[0-9x*]+)?([-+].*)?)");
   std::smatch parts;
   if (kube_version.size() > kMaxVersion || !std::regex_match(kube_version, parts, form))
-    return Fail(Error::Invalid("--kube-version " + kube_version + ": want a version of Kubernetes, like 1.36"));
+    return Fail(Error::Invalid("--kube-version " + kube_version + ": expected a Kubernetes version, like 1.36"));
   return std::stoi(parts[1]);
 }
 
@@ -59,7 +59,7 @@ Result<std::unique_ptr<Jurisdiction>> Jurisdiction::Of(const JurisdictionArgumen
     return made;
   }
   if (!arguments.kube_version.empty())
-    return Fail(Error::Invalid("--kube-version goes with --region: a cluster reports its own version"));
+    return Fail(Error::Invalid("--kube-version requires --region: a cluster reports its own version"));
   auto cluster = deps.cluster();
   if (!cluster) return Fail(WithAdvice(std::move(cluster.error())));
   made->regions_ = cluster->regions;

@@ -39,8 +39,8 @@ Result<std::unique_ptr<RegionChoice>> RegionChoice::Of(ClusterView cluster, cons
     return Fail(Error::Invalid("the cluster has no SovereignRegion: give one with --region FILE"));
   if (!cluster.namespaces && cluster.regions.size() > 1) {
     return Fail(
-        Error::Invalid("the cluster has more than one SovereignRegion, and which namespaces are theirs cannot be read: "
-                       "get the right to list namespaces, or give the one to use with --region FILE"));
+        Error::Invalid("the cluster has more than one SovereignRegion, and its namespaces cannot be listed: ask for "
+                       "RBAC permission to list namespaces, or pass the region with --region FILE"));
   }
   std::unique_ptr<RegionChoice> choice(new RegionChoice);
   for (const api::SovereignRegion& region : cluster.regions) {

@@ -71,8 +71,8 @@ class Fixer {
         fixed.left.push_back(std::move(setting));
     if (narrowed_egress_ && rules_.enforcement != api::RegionRules::Enforcement::kEnforce)
       fixed.warnings.push_back(
-          "egress to anywhere was removed, but the region does not enforce yet: until it does, these pods can reach "
-          "only what their own policies allow");
+          "egress to anywhere was removed, but the region is not in Enforce mode yet: until it is, these pods can "
+          "reach only what their own policies allow");
     return fixed;
   }
 

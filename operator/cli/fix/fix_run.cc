@@ -277,7 +277,8 @@ void FixRun::AddPolicy(const InboundPolicy& policy, const Document& sender, bool
     outcome.changes.push_back({"", "", "allows " + policy.senders + " through the default-deny policy"});
     if (regions_.RegionOf(policy.ns).rules.enforcement != api::RegionRules::Enforcement::kEnforce)
       outcome.warnings.emplace_back(
-          "the region does not enforce yet, but this policy already closes the pods' other ports to other namespaces");
+          "the region is not in Enforce mode yet, but this policy already closes the pods' other ports to other "
+          "namespaces");
   }
 }
 

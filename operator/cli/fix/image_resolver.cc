@@ -75,7 +75,7 @@ Status ImageResolver::AddLock(std::string content, const std::string& file) {
     }
     const std::string name = MemberText(one, "name"), digest = MemberText(one, "digest");
     if (name.empty()) return entry_refused("has no name");
-    if (!IsSha256Digest(digest)) return entry_refused("has no digest, sha256: and 64 hexadecimal digits");
+    if (!IsSha256Digest(digest)) return entry_refused("has no digest: expected sha256: and 64 hexadecimal digits");
     const ImageName named = ParseImage(name);
     std::string new_name = NormalizeRegistry(MemberText(one, "newName"));
     const std::string new_tag = MemberText(one, "newTag");
@@ -217,7 +217,7 @@ Image ImageResolver::Resolve(const std::string& image, const Rules& rules) {
   const bool in_lock = by_digest_.contains(known.digest), renamed = name.Path() != target.Path();
   if (!settings_.ask) {
     if (renamed && !in_lock && (!known.digest.empty() || !rules.require_digest))
-      found.warning = target.ToString() + " was not verified: no registry was asked, and no lock file has it";
+      found.warning = target.ToString() + " was not verified: no registry was contacted, and no lock file has it";
   } else if (settings_.verify || known.digest.empty() || !known.has_user) {
     ImageName asked = target;
     if (name.tag.empty() && name.digest.empty() && asked.tag.empty() && !asked.digest.empty()) asked.tag = "latest";

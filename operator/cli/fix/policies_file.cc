@@ -41,7 +41,8 @@ Result<PoliciesFile> PoliciesFile::Read(const std::string& file) {
     std::string key = GeneratedPolicyKey(document);
     if (key.empty())
       return Fail(Error::Invalid(
-          fmt::format("{}:{}: fix did not generate this object: name a file of its own", file, document.first_line)));
+          fmt::format("{}:{}: fix did not generate this object: use a separate file for generated policies", file,
+                      document.first_line)));
     read.documents_.emplace_back(std::move(key), AsDocument(document.text));
   }
   return read;

@@ -78,7 +78,7 @@ CommandResult PrintServerSettings(const IdentityArguments& arguments, std::vecto
     result.error += fmt::format("note: the ID tokens of {} must have a jti claim.\n", issuer.name);
     if (claims.empty())
       result.error +=
-          fmt::format("warning: nothing requires MFA of {}: add --required-claim acr=VALUE.\n", issuer.name);
+          fmt::format("warning: MFA is not required for {}: add --required-claim acr=VALUE.\n", issuer.name);
   }
   return result;
 }

@@ -127,10 +127,9 @@ Result<std::string> AuthenticationConfiguration(const std::vector<Issuer>& issue
     auto jwt = JwtAuthenticator(issuer, claims);
     if (!jwt) return Fail(std::move(jwt).error());
     if (!urls.insert(issuer.url).second)
-      return Fail(
-          Error::Invalid(fmt::format("the issuer {} has the url of another, so the API server would not start: "
-                                     "give each its own",
-                                     issuer.name)));
+      return Fail(Error::Invalid(
+          fmt::format("the issuer {} has the same url as another, so the API server would not start: give each its own",
+                      issuer.name)));
     if (!rejects) jwt->erase("userValidationRules");
     file["jwt"].push_back(*std::move(jwt));
   }

@@ -112,7 +112,7 @@ constexpr Installer kInstallers[] = {
     {"argoproj.io", "ApplicationSet", "render its applications: argocd app manifests NAME | kubectl rempart check -"},
     {"helm.cattle.io", "HelmChart", kByHelm},
     {"fleet.cattle.io", "GitRepo", "check what is in the repository"},
-    {"fleet.cattle.io", "Bundle", "check what it is made from"},
+    {"fleet.cattle.io", "Bundle", "check its source manifests"},
     {"helm.crossplane.io", "Release", kByHelm},
     {"apps.open-cluster-management.io", "Subscription", "check what it subscribes to"},
 };

@@ -52,9 +52,10 @@ void WritePlatform(const checks::RegionView& region, const std::vector<checks::R
       if (!CameThroughRelease(image, region) && ++count <= kMaxImagesPerNamespace) rows.push_back({entry.first, image});
     total += count;
   }
-  page.Text(page.Say("Images that came through no release, in namespaces that no region governs: {}.",
-                     "Images venues d'aucune version, dans les espaces de noms qu'aucune région ne gouverne : {}.",
-                     total));
+  page.Text(page.Say(
+      "Images that are not from a release, in namespaces that no region governs: {}.",
+      "Images qui ne proviennent d'aucune version, dans les espaces de noms qu'aucune région ne gouverne : {}.",
+      total));
   if (!rows.empty()) page.Table({page.Say("Namespace", "Espace de noms"), "Image"}, rows, total - rows.size());
 }
 

@@ -105,9 +105,10 @@ void WriteRbac(const checks::RegionView& region, ReportPage& page) {
 
 void WriteIssuers(const api::RegionRules::Identity& identity, ReportPage& page) {
   page.Section(page.Say("Identity", "Identité"));
-  page.Facts({{"Mode", std::string(api::NameOf(identity.enforcement))},
-              {page.Say("Need no login", "Dispensés de connexion"), JoinedNames(identity.except)},
-              {page.Say("Longest token", "Jeton le plus long"), FormatDuration(identity.max_token_duration)}});
+  page.Facts(
+      {{"Mode", std::string(api::NameOf(identity.enforcement))},
+       {page.Say("Need no login", "Dispensés de connexion"), JoinedNames(identity.except)},
+       {page.Say("Maximum token lifetime", "Durée maximale d'un jeton"), FormatDuration(identity.max_token_duration)}});
   std::vector<Row> rows;
   rows.reserve(identity.issuers.size());
   for (const auto& issuer : identity.issuers)

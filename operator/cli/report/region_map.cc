@@ -149,7 +149,7 @@ void WriteLegend(ReportPage& page) {
 void WriteRegionMap(const checks::RegionView& region, ReportPage& page) {
   page.Section(page.Say("Zones, nodes and tenants", "Zones, nœuds et locataires"));
   if (!region.KnowsPlacement())
-    return page.Text(page.Say("No picture: nodes, namespaces or pods could not be listed.",
+    return page.Text(page.Say("No diagram: nodes, namespaces or pods could not be listed.",
                               "Pas de schéma : les nœuds, les espaces de noms ou les pods n'ont pas pu être listés."));
   RegionMap map;
   AddZones(region, page, map);

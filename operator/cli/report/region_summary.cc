@@ -43,7 +43,7 @@ std::optional<std::string> RegionProblem(const checks::RegionView& region, const
     return checks::VerdictOf(verdicts, id).result() == checks::CheckResult::kViolated;
   };
   if (region.spec.pause || region.status.held_nodes > 0) return checks::VerdictOf(verdicts, "region").message();
-  if (!region.status.IsReady()) return page.Say("The region needs attention.", "La région demande de l'attention.");
+  if (!region.status.IsReady()) return page.Say("The region needs attention.", "La région nécessite une intervention.");
   for (const char* id : {"operator", "admission-policies", "namespaces"})
     if (const auto& verdict = checks::VerdictOf(verdicts, id); !verdict.holds()) return verdict.message();
   if (region.status.enforcement != "Enforce")
@@ -240,7 +240,7 @@ void WriteChecks(const checks::Verdicts& verdicts, ReportPage& page) {
                     ReportTime(verdict.observed())});
   }
   page.Table({page.Say("Check", "Contrôle"), page.Say("Result", "Résultat"), page.Say("Claim", "Affirmation"),
-              page.Say("Evidence", "Preuve"), page.Say("Oldest fact", "Fait le plus ancien")},
+              page.Say("Evidence", "Preuve"), page.Say("Oldest observation", "Observation la plus ancienne")},
              rows);
 }
 

@@ -48,7 +48,7 @@ const char* StateStyle(const std::string& state) {
 
 std::string StateText(const std::string& state, const ReportPage& page) {
   if (state == "Pending") return page.Say("Pending", "En attente");
-  if (state == "Waiting") return page.Say("Waits for another release", "Attend une autre version");
+  if (state == "Waiting") return page.Say("Waiting for another release", "En attente d'une autre version");
   if (state == "RollingOut") return page.Say("Rolling out", "En déploiement");
   if (state == "Paused") return page.Say("Paused", "En pause");
   if (state == "RolledOut") return page.Say("Rolled out", "Déployée");

@@ -102,7 +102,7 @@ class Writer {
     const RegionStatus& status = region.status;
     page_.Chapter(page_.Say("{}: details", "{} : détails", TitleOf(region)), "details-" + status.name);
     page_.Facts({{Say("Country", "Pays"), status.country},
-                 {Say("Nodes in it", "Nœuds dans la région"), CountText(status.qualified)},
+                 {Say("Nodes inside", "Nœuds dans la région"), CountText(status.qualified)},
                  {Say("Nodes outside", "Nœuds hors de la région"), CountText(status.outside)},
                  {Say("Namespaces governed", "Espaces de noms gouvernés"), CountText(status.governed)}});
     WriteChecks(VerdictsOf(region), page_);
@@ -148,11 +148,11 @@ class Writer {
                    {Say("Last passed self-test", "Dernier autotest réussi"),
                     region.last_held.empty() ? Say("never", "jamais") : region.last_held}};
     if (region.refused && region.admitted)
-      facts.emplace_back(Say("Probes denied, admitted", "Essais refusés, admis"),
+      facts.emplace_back(Say("Probes denied, admitted", "Requêtes de test refusées, admises"),
                          fmt::format("{}, {}", *region.refused, *region.admitted));
     if (region.self_tested) facts.emplace_back(Say("Self-test", "Autotest"), region.self_tested->message);
     if (region.fully_declared && region.fully_declared->status == "False")
-      facts.emplace_back(Say("Unrestricted", "Laissé ouvert"), region.fully_declared->message);
+      facts.emplace_back(Say("Unrestricted", "Sans restriction"), region.fully_declared->message);
     if (region.expiring && region.expiring->status == "True")
       facts.emplace_back(Say("Attestations", "Attestations"), region.expiring->message);
     page_.Facts(facts);

@@ -47,7 +47,7 @@ void WriteTenantsRegion(const checks::Context& in, ReportPage& page) {
                in.status.last_held.empty() ? page.Say("never", "jamais") : in.status.last_held}});
   if (const auto alive = in.RequireOperator(); !alive) return page.Text(alive.error().message());
   if (!in.status.IsReady())
-    return page.Text(page.Say("The region needs attention.", "La région demande de l'attention."));
+    return page.Text(page.Say("The region needs attention.", "La région nécessite une intervention."));
   if (!in.region.KnowsPlacement() || in.region.pods_on_unknown_nodes > 0) return;
   const bool is_inside = in.region.pods_outside == 0;
   page.Verdict(is_inside,

@@ -14,7 +14,8 @@
 namespace rempart::cli {
 
 CLI::App* AddStatusCommand(CLI::App& app, StatusArguments& arguments) {
-  auto* status = app.add_subcommand("status", "Show whether each region keeps its promises, and what needs attention");
+  auto* status =
+      app.add_subcommand("status", "Show each region's health and compliance checks, and what needs attention");
   status->footer(
       "Exit status: 0 if every region is Ready and audited, and each configured part of Rempart works; 1 if not, if\n"
       "that is unknown, or if there is no region; 2 on an error. Violations do not change it.\n"

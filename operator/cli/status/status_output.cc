@@ -143,7 +143,9 @@ void Title(const RegionStatus& region, bool stale, Lines& page, WallTime now) {
   page.Title(name, text);
   if (region.deleting) page.Line("", "It is being deleted.");
   if (!region.current)
-    page.Line("", "The spec changed, and the operator has not reconciled it yet. What follows is older.");
+    page.Line(
+        "",
+        "The spec changed, and the operator has not reconciled it yet. The status below is from before the change.");
 }
 
 void Nodes(const RegionStatus& region, Lines& page) {

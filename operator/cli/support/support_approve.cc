@@ -27,7 +27,7 @@ std::string DescribeForApprover(const Request& request, WallTime now) {
         "They can also run commands in every pod, and so read and change all that a pod can: its data, mounted\n"
         "Secrets, service account token and keys.\n";
   }
-  return text + "A session that is open at the end stays open until its pod is replaced.\n";
+  return text + "A session that is open when the access ends stays open until its pod is replaced.\n";
 }
 
 std::string NextSteps(const Request& request) {
@@ -37,13 +37,14 @@ std::string NextSteps(const Request& request) {
 // `probe` is the result of a dry run that the support rules deny.
 Status RequireDenial(const Result<Json>& probe, const Request& request) {
   if (!probe && IsPolicyDenial(probe.error())) return {};
-  if (!probe) return Fail(Error(probe.error()).While("check that the support rules are in force"));
-  return Fail(Error{.kind = ErrorKind::kInvalid,
-                    .message = fmt::format("the support rules are not in force in the namespace {}, so the access "
-                                           "would never end. Check that it belongs to a region, and that the operator "
-                                           "is up to date and has applied that region's admission policies",
-                                           Shown(request.key.ns)),
-                    .reason = "NotInForce"});
+  if (!probe) return Fail(Error(probe.error()).While("check that the support rules are enforced"));
+  return Fail(Error{
+      .kind = ErrorKind::kInvalid,
+      .message = fmt::format(
+          "the support rules are not enforced in the namespace {}, so the access would never end. Check that it "
+          "belongs to a region, and that the operator is up to date and has applied that region's admission policies",
+          Shown(request.key.ns)),
+      .reason = "NotInForce"});
 }
 
 // The real account must be admitted, and one that differs only by an end in the past must be denied. The same
@@ -140,7 +141,7 @@ CommandResult Approve(const SupportArguments& arguments, const Request& request,
     if (!stored) {
       missing.push_back(std::move(object));
     } else if (!IsSameGrant(object, *stored)) {
-      return NotApproved(fmt::format("the {} {} exists, and is not what this request needs. Remove it with `{}`",
+      return NotApproved(fmt::format("the {} {} exists, and does not match this request. Remove it with `{}`",
                                      object.resource.kind, object.key.name, CommandFor("revoke", request)));
     } else if (object.resource.kind == api::kSupportAccounts.kind) {
       approver = TextOrEmpty(ValueAt(*stored, {"metadata", "annotations", api::kSupportApprovedBy}));

@@ -90,7 +90,8 @@ CommandResult WriteKubeconfig(const SupportArguments& arguments, const Request& 
     note += fmt::format("The API server shortened it. Run this command again for a new one, before {}.\n",
                         FormatTime(request.until - kMinTimeLeft));
   }
-  if (connection->route.proxy.contains('@')) note += "Your proxy has a password, and was left out: set HTTPS_PROXY.\n";
+  if (connection->route.proxy.contains('@'))
+    note += "Your proxy URL has a password, so the kubeconfig omits it: set HTTPS_PROXY.\n";
   if (!to_file) return {text, note};
   if (const Status written = deps.write(arguments.file, text); !written) return CallFailed(written.error());
   return {fmt::format("Wrote {0}. {1}  kubectl --kubeconfig {0} get pods\n", Shown(arguments.file), note)};

@@ -83,7 +83,7 @@ CommandResult ListRequests(const SupportArguments& arguments, const Caller& call
     if (auto request = ReadRequest(object)) {
       requests.push_back(*std::move(request));
     } else {
-      result.error += fmt::format("warning: left out {}\n", request.error().message);
+      result.error += fmt::format("warning: skipped {}\n", request.error().message);
     }
   });
   if (!listed) return CallFailed(listed.error());

@@ -104,7 +104,7 @@ CommandResult Revoke(const SupportArguments& arguments, const Request& request, 
     const WallTime revoked = repeated ? request.revoked_at.value_or(caller.now) : caller.now;
     result = RestartPods(deps.api, request, std::min(revoked, request.until));
   } else {
-    result.output = "Streams that are already open (exec, logs -f) go on until their pod is replaced.\n";
+    result.output = "Streams that are already open (exec, logs -f) stay open until their pod is replaced.\n";
     if (request.level == "Exec") {
       result.output += fmt::format(
           "To replace the namespace's pods, all at once unless a PodDisruptionBudget limits it:\n  {} --restart-pods\n",

@@ -226,7 +226,7 @@ Result<cli::RegionObjects> ReadRegionObjects(kube::Api& api, const std::string& 
   auto list = kube::ParseAnswerJson(reply->body, kMaxAnswer);
   if (!list) return Fail(std::move(list.error()).While(call.doing));
   const Json& items = ValueAt(*list, {"items"});
-  if (!items.is_array()) return Fail(Error::Invalid(call.doing + ": what came back is no list"));
+  if (!items.is_array()) return Fail(Error::Invalid(call.doing + ": the response is not a list"));
   const Json& rest = ValueAt(*list, {"metadata", "continue"});
   return cli::RegionObjects{{items.begin(), items.end()},
                             rest.is_string() && !rest.get_ref<const std::string&>().empty()};
@@ -283,7 +283,7 @@ Result<std::vector<Json>> ListAsJson(kube::Api& api, const kube::Resource& resou
   auto list = ParseJson(reply->body, {.max_bytes = kMaxAnswer});
   if (!list) return Fail(std::move(list.error()).While(call.doing));
   const Json& items = ValueAt(*list, {"items"});
-  if (!items.is_array()) return Fail(Error::Invalid(call.doing + ": what came back is no list"));
+  if (!items.is_array()) return Fail(Error::Invalid(call.doing + ": the response is not a list"));
   return std::vector<Json>(items.begin(), items.end());
 }
 

@@ -54,7 +54,7 @@ int main(int argc, char** argv) {
   add(AddLedgerCommand, RunLedgerCommand);
   add(AddExportCommand, RunExportCommand, "ledger");
   add(AddReleaseCommand, RunReleaseCommand);
-  tree.AddGroup("access", "Show who can reach a namespace's data, and who did");
+  tree.AddGroup("access", "Show who can access a namespace's data, and who did");
   add(AddAccessReviewCommand, RunAccessReviewCommand, "access");
   add(AddAccessLogCommand, RunAccessLogCommand, "access");
   add(AddIdentityCommand, RunIdentityCommand);

@@ -42,7 +42,7 @@ Result<crypto::Secret> AskSecret(const std::string& prompt) {
   termios before{};
   if (fd < 0 || ::tcgetattr(fd, &before) != 0) {
     if (fd >= 0) ::close(fd);
-    return Fail(Error::Invalid("there is no terminal to ask for a passphrase at: give --passphrase-file"));
+    return Fail(Error::Invalid("there is no terminal to prompt for a passphrase: use --passphrase-file"));
   }
   const SignalsWait wait;
   termios silent = before;
@@ -60,7 +60,7 @@ Result<crypto::Secret> AskSecret(const std::string& prompt) {
   const std::string_view typed(line.data(), n > 0 ? static_cast<std::size_t>(n) : 0);
   crypto::Secret secret(typed.substr(0, typed.find('\n')));
   crypto::WipeBytes(line);
-  if (secret.empty()) return Fail(Error::Invalid("nothing was typed: a passphrase is needed"));
+  if (secret.empty()) return Fail(Error::Invalid("no passphrase was entered: one is required"));
   return secret;
 }
 

@@ -123,7 +123,7 @@ def test_approval_is_denied_beyond_the_default_max_duration(tenant: Tenant) -> N
 def test_request_outside_a_region_is_listed_but_not_approved(api: Api, tenant: Tenant, users: Users) -> None:
     outside = Tenant(api, users)
     outside.request("--level look --for 1h")
-    assert "not in force" in outside.support("alice", "approve t42 --yes", 1)
+    assert "not enforced" in outside.support("alice", "approve t42 --yes", 1)
     assert not outside.grant_objects()
     assert outside.namespace in tenant.support("sam", "list -A")
 

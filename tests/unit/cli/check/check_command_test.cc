@@ -161,7 +161,7 @@ TEST_F(CheckCommandRun, JudgesEachNamespaceByItsRegion) {
   arguments_.ns = "to-come";
   result = Check(arguments_, deps_);
   EXPECT_EQ(result.exit_code, 2) << "neither clean nor not";
-  EXPECT_THAT(result.output, HasSubstr("namespace to-come: neither the cluster nor a Namespace among the manifests"));
+  EXPECT_THAT(result.output, HasSubstr("namespace to-come: its region is unknown"));
   deps_.read_stdin = []() -> Result<std::string> {
     return "apiVersion: v1\nkind: Pod\nspec: {nodeName: n}\n---\n"
            "apiVersion: v1\nkind: Namespace\nmetadata: {name: to-come, labels: {rempart.dev/region: germany}}\n";
@@ -254,11 +254,11 @@ TEST_F(CheckCommandRun, ForTheServerThatIsMeant) {
     arguments_.kube_version = none;
     const auto result = Check(arguments_, deps_);
     EXPECT_EQ(result.exit_code, 2) << none;
-    EXPECT_THAT(result.error, HasSubstr("want a version of Kubernetes")) << none;
+    EXPECT_THAT(result.error, HasSubstr("expected a Kubernetes version")) << none;
   }
   arguments_.region_file.clear();
   arguments_.kube_version = "1.36";
-  EXPECT_THAT(Check(arguments_, deps_).error, HasSubstr("goes with --region"));
+  EXPECT_THAT(Check(arguments_, deps_).error, HasSubstr("requires --region"));
   arguments_.kube_version.clear();
   deps_.cluster = []() -> Result<ClusterView> {
     return ClusterView{.regions = {Region("germany")}, .namespaces = std::nullopt, .mutates = true};

@@ -113,7 +113,7 @@ TEST_F(SupportCommand, CreatesNothingWithoutConsentOrAfterALateAnswer) {
 TEST_F(SupportCommand, OnlyAPolicysDenialProvesThatAccessWillEnd) {
   for (const auto& error : std::vector<std::optional<Error>>{{}, Error::Denied("RBAC"), Error::Transient("timeout")}) {
     probe_error = error;
-    EXPECT_THAT(Execute(kApprove).error, HasSubstr("in force"));
+    EXPECT_THAT(Execute(kApprove).error, HasSubstr("enforced"));
   }
   EXPECT_EQ(created, 0);
 }
@@ -132,7 +132,7 @@ TEST_F(SupportCommand, ApprovesLookOnlyWithoutExecOrSaysThatItCouldNotCheck) {
 
 TEST_F(SupportCommand, BindsNoRoleThatSomebodyElsePrepared) {
   objects[kRoles.Path("acme", "rempart-support-1800000000-0123abcd")] = R"({"rules": [{"verbs": ["*"]}]})"_json;
-  EXPECT_THAT(Execute(kApprove).error, HasSubstr("is not what this request needs"));
+  EXPECT_THAT(Execute(kApprove).error, HasSubstr("does not match this request"));
   EXPECT_EQ(created, 0);
 }
 

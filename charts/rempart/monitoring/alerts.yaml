@@ -34,13 +34,13 @@ checks:
   expr: max by (region, check) (max_over_time(rempart_check{<operator>, result="Violated"}[3m])) == 1
   for: 10m
   severity: warning
-  summary: One of Rempart's checks is violated.
+  summary: A compliance check is violated.
   description: The check {{ $labels.check }} is violated in region {{ $labels.region }}. Run kubectl rempart status.
 - alert: RempartCheckUnknown
   expr: max by (region, check) (rempart_check{<operator>, result="Unknown"}) == 1
   for: 15m
   severity: warning
-  summary: One of Rempart's checks has no evidence.
+  summary: The result of a compliance check is unknown.
   description: The check {{ $labels.check }} is unknown in region {{ $labels.region }}. Run kubectl rempart status.
 - alert: RempartChecksNotReported
   expr: >-
@@ -48,13 +48,13 @@ checks:
     unless max by (region, check) (rempart_check{<operator>, result="Holds"}))
   for: 10m
   severity: warning
-  summary: Checks are no longer reported.
+  summary: Compliance checks are no longer reported.
   description: "{{ $value }} checks of region {{ $labels.region }} have disappeared. The region was deleted, or the operator is down."
 - alert: RempartChecksStale
   expr: time() - max by (region) (rempart_checks_timestamp_seconds{<operator>}) > 600
   for: 5m
   severity: warning
-  summary: The checks do not run.
+  summary: Compliance checks are not running.
   description: The operator still exports the results of region {{ $labels.region }}, but they are over 10 minutes old.
 
 nodes:
@@ -68,7 +68,7 @@ nodes:
   expr: max by (region) (rempart_region_held_nodes{<operator>}) > 0
   for: 1m
   severity: critical
-  summary: A mass loss of nodes waits for an admin.
+  summary: Many nodes stopped qualifying at once, and evictions wait for an admin.
   description: "{{ $value }} nodes of region {{ $labels.region }} no longer qualify. Their pods still run, but cannot use keys or be replaced."
 - alert: RempartNoQualifiedNodes
   expr: >-
@@ -95,7 +95,7 @@ nodes:
     unless max by (region) (rempart_region_held_nodes{<operator>}) > 0
   for: 15m
   severity: critical
-  summary: Pods run outside a region that enforces.
+  summary: Pods run outside a region that is in Enforce mode.
   description: "{{ $value }} pods of region {{ $labels.region }} run on nodes outside it."
 - alert: RempartEvictionsBlocked
   # Evictions are retried every 5 seconds. A longer window would add to the 10 minutes for which a budget may block them.
@@ -148,8 +148,8 @@ admission:
   expr: max by (region) (rempart_gate_probe_failed{<operator>}) > 0
   for: 5m
   severity: critical
-  summary: The admission self-test fails.
-  description: The admission policies of region {{ $labels.region }} give wrong answers, or cannot be tested.
+  summary: The admission self-test is failing.
+  description: The admission policies of region {{ $labels.region }} admit or deny the wrong requests, or cannot be tested.
 - alert: RempartSelfTestStale
   expr: >-
     max by (region) (rempart_region_enforcing{<operator>}) == 1
@@ -158,7 +158,7 @@ admission:
     unless max by (region) (rempart_gate_probe_failed{<operator>}) > 0
   for: 5m
   severity: warning
-  summary: The admission self-test does not run.
+  summary: The admission self-test is not running.
   description: The self-test of region {{ $labels.region }} has not passed in the last 10 minutes.
 - alert: RempartPoliciesModified
   expr: >-
@@ -210,13 +210,13 @@ keys:
     > 0.01 * sum by (pod) (rate(rempart_keys_operation_seconds_count{<keys>}[5m]))
   for: 10m
   severity: critical
-  summary: Key requests fail.
+  summary: Key requests are failing.
   description: The HSM, the ledger or the API server is unavailable to {{ $labels.pod }}.
 - alert: RempartKeysMissing
   expr: max(rempart_keys_missing{<keys>}) > 0
   for: 5m
   severity: critical
-  summary: The HSM lacks tenants' keys.
+  summary: Tenants' keys are missing from the HSM.
   description: "{{ $value }} TenantKeys cannot decrypt all their data. Keep your backups, and restore one."
 - alert: RempartKeysNotBackedUp
   expr: >-
@@ -229,7 +229,7 @@ keys:
   expr: max by (pod, cause) (rempart_keys_at_risk{<keys>}) == 1
   for: 15m
   severity: warning
-  summary: Something will stop the key service later.
+  summary: The key service is at risk of an outage.
   description: "{{ $labels.pod }} has a problem with its {{ $labels.cause }}. `kubectl rempart status` names it."
 - alert: RempartKeyPodCacheStale
   expr: max by (pod) (rempart_keys_pod_cache_age_seconds{<keys>}) > 30 and max by (pod) (rempart_keys_ready{<keys>}) == 1
@@ -247,7 +247,7 @@ keys:
   expr: max by (phase) (rempart_keys_destructions{<keys>, phase=~"Suspended|Destroying"}) > 0
   for: 30m
   severity: warning
-  summary: A key destruction does not finish.
+  summary: A key destruction is stuck.
   description: "{{ $value }} destructions are {{ $labels.phase }}."
 - alert: RempartKMSPluginDown
   expr: (up{<kms>} unless on (instance) rempart_kms_healthy{<kms>}) or absent(up{<kms>})
@@ -316,7 +316,7 @@ ledger:
   expr: max by (pod) (rempart_ledger_archive_lag_seconds{<keys>}) > 3600
   for: 15m
   severity: warning
-  summary: Ledger segments do not reach the S3 archive.
+  summary: Uploads of ledger segments to the S3 archive are lagging.
   description: "{{ $labels.pod }} is {{ $value | humanizeDuration }} behind."
 - alert: RempartKMSLedgerFailing
   expr: >-
@@ -353,5 +353,5 @@ releases:
     or rempart_release_state_age_seconds{<operator>, state="GoingBack"} > 3600)
   for: 15m
   severity: warning
-  summary: A rollout or a rollback does not finish.
+  summary: A rollout or a rollback is stuck.
   description: "{{ $labels.release }} has been {{ $labels.state }} for {{ $value | humanizeDuration }}."

@@ -29,7 +29,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{- if .Values.serviceAccount.create -}}
 {{- default (include "rempart.fullname" .) .Values.serviceAccount.name -}}
 {{- else -}}
-{{- required "serviceAccount.name: needed where serviceAccount.create is false" .Values.serviceAccount.name -}}
+{{- required "serviceAccount.name: required when serviceAccount.create is false" .Values.serviceAccount.name -}}
 {{- end -}}
 {{- end -}}
 
@@ -113,14 +113,14 @@ seccompProfile: {type: RuntimeDefault}
 {{/* What the values' schema cannot say: it compares no two of them. */}}
 {{- define "rempart.validate" -}}
 {{- if eq (int .Values.metrics.port) (int .Values.health.port) -}}
-{{- fail (printf "health.port: %d is metrics.port too: the operator needs two ports" (int .Values.health.port)) -}}
+{{- fail (printf "health.port: %d is also metrics.port: choose two different ports" (int .Values.health.port)) -}}
 {{- end -}}
 {{- include "rempart.validateKeys" . -}}
 {{- $own := include "rempart.labels" . | fromYaml -}}
 {{- range $value, $labels := dict "podLabels" .Values.podLabels "metrics.serviceMonitor.labels" .Values.metrics.serviceMonitor.labels "metrics.prometheusRule.labels" (.Values.metrics.prometheusRule).labels "metrics.dashboard.labels" (.Values.metrics.dashboard).labels -}}
 {{- range $key, $_ := $labels -}}
 {{- if hasKey $own $key -}}
-{{- fail (printf "%s: the chart sets %s itself: take another key" $value $key) -}}
+{{- fail (printf "%s: the chart sets %s itself: choose another label key" $value $key) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -119,11 +119,11 @@ Parallel
 {{- with include "rempart.keysValues" . | fromYaml -}}
 {{- if .enabled -}}
 {{- if not .region -}}
-{{- fail "keys.region: name the SovereignRegion whose keys these are" -}}
+{{- fail "keys.region: required. Name the SovereignRegion that the key service serves" -}}
 {{- end -}}
 {{- range $value, $port := dict "metrics.port" $.Values.metrics.port "health.port" $.Values.health.port -}}
 {{- if eq (int $port) 8200 -}}
-{{- fail (printf "%s: the key service has port 8200 for its clients: take another one" $value) -}}
+{{- fail (printf "%s: the key service uses port 8200 for its clients: choose another port" $value) -}}
 {{- end -}}
 {{- end -}}
 {{- if and (gt (int .replicas) 1) (not .hsm.module) (not (.root).uri) -}}

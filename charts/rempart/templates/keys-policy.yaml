@@ -58,14 +58,14 @@ spec:
     reason: Forbidden
   - expression: authorizer.group('rempart.dev').resource('sovereignregions').name(object.spec.region).check('update').allowed()
     messageExpression: >-
-      'only an admin of the region approves: you need RBAC permission to update sovereignregions/' + object.spec.region
+      'only an admin of the region can approve: you need RBAC permission to update sovereignregions/' + object.spec.region
     reason: Forbidden
   # As RP-702 decides who may change the region.
   - expression: >-
       dyn(params).metadata.name != object.spec.region || size(variables.admins) == 0 || 'system:masters' in variables.groups ||
       ('user:' + request.userInfo.username) in variables.admins || variables.groups.exists(g, ('group:' + g) in variables.admins)
     messageExpression: >-
-      'only an admin of the region approves: ask someone in spec.access.admins of sovereignregions/' + object.spec.region
+      'only an admin of the region can approve: ask someone in spec.access.admins of sovereignregions/' + object.spec.region
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -30,8 +30,8 @@ class Targets {
     return Filter(targets, [this](const Item& one) { return !Has(one.AsText()); });
   }
   Sentence Fix() const {
-    if (ranges_.empty()) return {"name addresses", "désignez des adresses"};
-    return {"name addresses within " + ListOfNames(ranges_), "désignez des adresses dans " + ListOfNames(ranges_)};
+    if (ranges_.empty()) return {"use IP addresses", "utilisez des adresses IP"};
+    return {"use addresses within " + ListOfNames(ranges_), "utilisez des adresses dans " + ListOfNames(ranges_)};
   }
 
  private:
@@ -39,8 +39,8 @@ class Targets {
   const std::vector<std::string>& ranges_;
 };
 
-const Sentence kLeadsAway = {"leads elsewhere than to the region's addresses",
-                             "mène ailleurs qu'aux adresses de la région"};
+const Sentence kLeadsAway = {"does not point to an address of the region",
+                             "ne pointe pas vers une adresse de la région"};
 
 Bool IsIstios(std::string_view kind) {
   return StartsWith(Object()["apiVersion"].AsText(), Literal("networking.istio.io/")) &&
@@ -90,11 +90,11 @@ void AddIstioGatewayRule(const std::vector<std::string>& classes, Table& table) 
                    .texts = false,
                    .holds = !IsIstios("Gateway") || In(proxy, Literal(classes)),
                    .shown = Literal("istio: ") + Quoted(proxy),
-                   .wrong = {"selects proxies that are of no gateway class of the region",
-                             "choisit des mandataires qui ne sont d'aucune classe de passerelle de la région"},
+                   .wrong = {"selects proxies that are not in an allowed gateway class",
+                             "sélectionne des proxys qui n'appartiennent à aucune classe de passerelle autorisée"},
                    .fix = OneOf(classes, "spec.network.gatewayClasses",
                                 {"set the label istio of spec.selector to one of",
-                                 "donnez à l'étiquette istio de spec.selector l'une de"}),
+                                 "donnez à l'étiquette istio de spec.selector l'une de ces valeurs"}),
                    .clauses = kAddonClauses});
 }
 
@@ -107,11 +107,11 @@ void AddOtherClustersRule(Table& table) {
        .subjects = {{{"kind"}}},
        .holds = !In(It().AsText(), Literal(kinds)),
        .shown = It().AsText(),
-       .wrong = {"joins Services of the region with those of other clusters, wherever these are",
-                 "joint des Services de la région à ceux d'autres grappes, où qu'elles soient"},
-       .fix = {"use a Service of this cluster, or have spec.network.allowExternalName let names lead outside",
-               "utilisez un Service de cette grappe, ou faites admettre par spec.network.allowExternalName des "
-               "noms qui mènent dehors"},
+       .wrong = {"connects Services of the region to other clusters, which may be outside the region",
+                 "relie des Services de la région à d'autres clusters, qui peuvent être hors de la région"},
+       .fix = {"use a Service of this cluster, or ask the region's admins to set spec.network.allowExternalName",
+               "utilisez un Service de ce cluster, ou demandez aux administrateurs de la région d'activer "
+               "spec.network.allowExternalName"},
        .clauses = kAddonClauses});
 }
 
@@ -140,7 +140,7 @@ void AddNameRules(const api::RegionRules::Network& network, const Targets& targe
                   All(Split(it, ","), [&](const Item& one) { return targets.Has(one.AsText()); }),
          .shown = it,
          .wrong = kLeadsAway,
-         .fix = {"take the annotation out, or " + targets.Fix().en, "retirez l'annotation, ou " + targets.Fix().fr},
+         .fix = {"remove the annotation, or " + targets.Fix().en, "retirez l'annotation, ou " + targets.Fix().fr},
          .clauses = kAddonClauses});
   };
   add("RP-524", Gate::kAddons, false);

@@ -66,20 +66,20 @@ void AddPodSecurityRule(const api::SovereignRegion& region, const RuleContext& c
   const auto said = [](std::string_view key, const Text& value) {
     return Literal(key) + Literal(": ") + Quoted(value);
   };
-  table.push_back({.id = "RP-705",
-                   .gate = Gate::kNamespace,
-                   .subjects = {{{"metadata", "labels"}}},
-                   .texts = false,
-                   .holds = IsUser(context.operator_user) ||
-                            (is_high_enough && (untouched(kVersion) || version == "" || version == "latest")),
-                   .shown = If(is_high_enough, said(kVersion, version), said(kLevel, level)),
-                   .wrong = {"would let pods do more than the region's level of Pod Security",
-                             "laisserait les pods faire plus que le niveau de Pod Security de la région"},
-                   .fix = {fmt::format("set {} to {}, and {} to latest, or take it out", kLevel, high_enough, kVersion),
-                           fmt::format("donnez à {} la valeur {}, et à {} la valeur latest, ou retirez-la", kLevel,
-                                       assez, kVersion)},
-                   .clauses = kTenantIsolation,
-                   .needs_request = true});
+  table.push_back(
+      {.id = "RP-705",
+       .gate = Gate::kNamespace,
+       .subjects = {{{"metadata", "labels"}}},
+       .texts = false,
+       .holds = IsUser(context.operator_user) ||
+                (is_high_enough && (untouched(kVersion) || version == "" || version == "latest")),
+       .shown = If(is_high_enough, said(kVersion, version), said(kLevel, level)),
+       .wrong = {"would weaken the region's Pod Security level", "affaiblirait le niveau Pod Security de la région"},
+       .fix = {fmt::format("set {} to {}, and {} to latest, or remove it", kLevel, high_enough, kVersion),
+               fmt::format("donnez à {} la valeur {}, et à {} la valeur latest, ou retirez-la", kLevel, assez,
+                           kVersion)},
+       .clauses = kTenantIsolation,
+       .needs_request = true});
 }
 
 // An update of a node that concerns the region: it is one of its own, or its labels say so before or after. Which
@@ -136,14 +136,16 @@ void AddNodeProxyRule(const api::SovereignRegion& region, Table& table) {
   const Sentence nobody = {"spec.access.nodeProxy allows nobody: ask the region's admins to add you",
                            "spec.access.nodeProxy n'autorise personne : demandez aux administrateurs de la région de "
                            "vous y ajouter"};
-  table.push_back({.id = "RP-713",
-                   .gate = Gate::kNodeProxy,
-                   .holds = holds,
-                   .wrong = {"only those whom the region lists use nodes/proxy on its nodes, except for metrics",
-                             "seuls ceux que la région désigne utilisent nodes/proxy sur ses nœuds, hors métriques"},
-                   .fix = allowed.empty() ? nobody : AskOneOf(allowed),
-                   .clauses = kAdministrators,
-                   .needs_request = true});
+  table.push_back(
+      {.id = "RP-713",
+       .gate = Gate::kNodeProxy,
+       .holds = holds,
+       .wrong = {"only users in spec.access.nodeProxy may use nodes/proxy on the region's nodes, except for metrics",
+                 "seuls les utilisateurs de spec.access.nodeProxy peuvent utiliser nodes/proxy sur les nœuds de la "
+                 "région, sauf pour les métriques"},
+       .fix = allowed.empty() ? nobody : AskOneOf(allowed),
+       .clauses = kAdministrators,
+       .needs_request = true});
 }
 
 }  // namespace
@@ -159,8 +161,8 @@ Rule RegistrationRule(const api::SovereignRegion& region) {
       .id = "RP-202",
       .gate = Gate::kNodes,
       .holds = !IsOneOf({"group:system:nodes"}) || IsOneOf(region.rules.access.node_identity) || is_marked || restarts,
-      .wrong = {"a kubelet's own word does not put its node in the region",
-                "la parole d'un kubelet ne met pas son nœud dans la région"},
+      .wrong = {"a kubelet may not register its own node into the region without confirmation",
+                "un kubelet ne peut pas enregistrer son propre nœud dans la région sans confirmation"},
       .fix = {fmt::format("start the kubelet with {}, or without topology labels", flag),
               fmt::format("lancez le kubelet avec {}, ou sans étiquettes de topologie", flag)},
       .clauses = "SecNumCloud 3.2: 19.2.b",
@@ -173,29 +175,35 @@ void AddControlRules(const api::SovereignRegion& region, const RuleContext& cont
   const Text user = Request()["userInfo"]["username"].AsText();
   if (!access.admins.empty()) {
     const Bool is_trusted = IsUser(context.operator_user) || IsClusterAdmin() || IsOneOf(access.admins);
-    table.push_back({.id = "RP-701",
-                     .gate = Gate::kNamespace,
-                     .holds = is_trusted || KeepsItsPlace(region),
-                     .wrong = {"only the region's admins move a namespace in or out",
-                               "seuls les administrateurs de la région y font entrer ou sortir un espace de noms"},
-                     .fix = AskOneOf(access.admins),
-                     .clauses = kAdministrators,
-                     .needs_request = true});
-    table.push_back({.id = "RP-702",
-                     .gate = Gate::kRempart,
-                     .holds = !IsOfThePerimeter(region) || is_trusted || IsClusterController() || IsControllerManager(),
-                     .wrong = {"only the region's admins change what makes the perimeter",
-                               "seuls les administrateurs de la région changent ce qui fait le périmètre"},
-                     .fix = AskOneOf(access.admins),
-                     .clauses = kAdministrators,
-                     .needs_request = true});
+    table.push_back(
+        {.id = "RP-701",
+         .gate = Gate::kNamespace,
+         .holds = is_trusted || KeepsItsPlace(region),
+         .wrong = {"only the region's admins may add a namespace to the region or remove one",
+                   "seuls les administrateurs de la région peuvent y ajouter ou en retirer un espace de noms"},
+         .fix = AskOneOf(access.admins),
+         .clauses = kAdministrators,
+         .needs_request = true});
+    table.push_back(
+        {.id = "RP-702",
+         .gate = Gate::kRempart,
+         .holds = !IsOfThePerimeter(region) || is_trusted || IsClusterController() || IsControllerManager(),
+         .wrong =
+             {"only the region's admins may change the region, its parameters, profile, airlocks and release status",
+              "seuls les administrateurs de la région peuvent modifier la région, ses paramètres, son profil, ses sas "
+              "et le statut des versions"},
+         .fix = AskOneOf(access.admins),
+         .clauses = kAdministrators,
+         .needs_request = true});
   }
   AddPodSecurityRule(region, context, table);
   AddNodeProxyRule(region, table);
   if (!access.exec.empty()) {
     const Bool may_exec = IsOneOf(access.exec);
-    const Sentence wrong = {"only those whom the region lists step into a pod",
-                            "seuls ceux que la région désigne entrent dans un pod"};
+    const Sentence wrong = {
+        "only users in spec.access.exec may access a pod by exec, attach, port-forward, proxy or debug",
+        "seuls les utilisateurs de spec.access.exec peuvent accéder à un pod par exec, attach, port-forward, proxy ou "
+        "debug"};
     table.push_back({.id = "RP-703",
                      .gate = Gate::kAccess,
                      .holds = may_exec || IsSupportExec(region),
@@ -226,16 +234,17 @@ void AddControlRules(const api::SovereignRegion& region, const RuleContext& cont
     };
     // The operator takes it off once somebody vouched for the node.
     stays = stays && (Implies(awaits_word(OldObject()), awaits_word(Object())) || IsUser(context.operator_user));
-    table.push_back({.id = "RP-202",
-                     .gate = Gate::kNodes,
-                     .holds = operation == "CREATE" || stays || IsOneOf(access.node_identity) || !Concerns(region),
-                     .wrong = {"a node's location, provider id, the labels that its profile requires and the taint "
-                               "unconfirmed are changed only by those whom the region lists",
-                               "l'emplacement, l'identifiant, les étiquettes requises par le profil et la marque "
-                               "unconfirmed d'un nœud ne sont changés que par ceux que la région désigne"},
-                     .fix = AskOneOf(access.node_identity),
-                     .clauses = "SecNumCloud 3.2: 19.2.b",
-                     .needs_request = true});
+    table.push_back(
+        {.id = "RP-202",
+         .gate = Gate::kNodes,
+         .holds = operation == "CREATE" || stays || IsOneOf(access.node_identity) || !Concerns(region),
+         .wrong = {"only users in spec.access.nodeIdentity may change a node's location, provider ID or "
+                   "profile-required labels, or remove its unconfirmed taint",
+                   "seuls les utilisateurs de spec.access.nodeIdentity peuvent modifier l'emplacement d'un nœud, son "
+                   "providerID ou les étiquettes requises par le profil, ou retirer son taint unconfirmed"},
+         .fix = AskOneOf(access.node_identity),
+         .clauses = "SecNumCloud 3.2: 19.2.b",
+         .needs_request = true});
   }
 }
 

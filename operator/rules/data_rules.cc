@@ -102,9 +102,9 @@ void AddTopologyRules(const api::SovereignRegion& region, const RuleContext& con
        .shown = Join(MapEach(Filter(class_terms.AsList(), [&](const Item& term) { return !StaysInside(term, places); }),
                              [&](const Item& term) { return ValuesOutside(term, places); }),
                      ", "),
-       .wrong = {"is a place outside the region", "est un lieu hors de la région"},
-       .fix = {"name regions and zones where the region's nodes can be (spec.hosting)",
-               "nommez des régions et des zones où les nœuds de la région peuvent être (spec.hosting)"},
+       .wrong = {"is a location outside the region", "est un emplacement hors de la région"},
+       .fix = {"use only regions and zones that spec.hosting allows",
+               "n'utilisez que des régions et des zones autorisées par spec.hosting"},
        .clauses = kLocation});
   const auto names = [](const Item& term) { return term["operator"].AsText() == "In"; };
   const auto stays = [&](const Item& term) {  // all but some, or any at all, may be anywhere
@@ -123,10 +123,9 @@ void AddTopologyRules(const api::SovereignRegion& region, const RuleContext& con
                                       If(names(term), ValuesOutside(term, places), Join(term["values"].AsList(), ", "));
                              }),
                      ", "),
-       .wrong = {"lets the volume be outside the region", "laisse le volume être hors de la région"},
-       .fix = {"name, with the operator In, regions and zones where the region's nodes can be (spec.hosting)",
-               "nommez, avec l'opérateur In, des régions et des zones où les nœuds de la région peuvent être "
-               "(spec.hosting)"},
+       .wrong = {"allows the volume to be outside the region", "permet au volume de se trouver hors de la région"},
+       .fix = {"use the operator In, with regions and zones that spec.hosting allows",
+               "utilisez l'opérateur In, avec des régions et des zones autorisées par spec.hosting"},
        .clauses = kLocation});
 }
 
@@ -142,17 +141,18 @@ void AddInlineVolumeRule(const api::RegionRules::Storage& storage, Table& table)
   const Text driver = It()["csi"]["driver"].AsText();
   const std::string known = ListOfNames(storage.inline_drivers);
   const bool none = storage.inline_drivers.empty();
-  table.push_back({.id = "RP-407",
-                   .gate = Gate::kPods,
-                   .subjects = {{{"spec", "volumes", "*"}}},
-                   .texts = false,
-                   .holds = inside || In(driver, Literal(storage.inline_drivers)),
-                   .shown = If(driver == "", It()["name"].AsText(), driver),
-                   .wrong = {"is a volume that the pod brings along from a place the region does not know",
-                             "est un volume que le pod apporte d'un lieu que la région ne connaît pas"},
-                   .fix = {"use a PersistentVolumeClaim" + (none ? "" : ", or a CSI driver of: " + known),
-                           "utilisez un PersistentVolumeClaim" + (none ? "" : ", ou un pilote CSI de : " + known)},
-                   .clauses = kLocation});
+  table.push_back(
+      {.id = "RP-407",
+       .gate = Gate::kPods,
+       .subjects = {{{"spec", "volumes", "*"}}},
+       .texts = false,
+       .holds = inside || In(driver, Literal(storage.inline_drivers)),
+       .shown = If(driver == "", It()["name"].AsText(), driver),
+       .wrong = {"is an inline volume that may be stored outside the region",
+                 "est un volume inline qui peut être stocké hors de la région"},
+       .fix = {"use a PersistentVolumeClaim" + (none ? "" : ", or one of these CSI drivers: " + known),
+               "utilisez un PersistentVolumeClaim" + (none ? "" : ", ou l'un de ces pilotes CSI : " + known)},
+       .clauses = kLocation});
 }
 
 // One alone, and those of several volumes at a time.
@@ -160,16 +160,16 @@ void AddSnapshotRules(const std::vector<std::string>& classes, Table& table) {
   const Bool is_of_several = Object()["kind"].AsText() == "VolumeGroupSnapshot";
   const auto rule = [&](std::string id, std::string field, const Bool& concerns) {
     const Text it = It().AsText();
-    return Rule{
-        .id = std::move(id),
-        .gate = Gate::kSnapshots,
-        .subjects = {{{"spec", field}}},
-        .holds = !concerns || In(it, Literal(classes)),
-        .shown = Quoted(it),
-        .wrong = {"is no snapshot class of the region", "n'est pas une classe d'instantanés de la région"},
-        .fix = OneOf(classes, "spec.storage.snapshotClasses",
-                     {fmt::format("set spec.{} to one of", field), fmt::format("donnez à spec.{} l'une de", field)}),
-        .clauses = kLocation};
+    return Rule{.id = std::move(id),
+                .gate = Gate::kSnapshots,
+                .subjects = {{{"spec", field}}},
+                .holds = !concerns || In(it, Literal(classes)),
+                .shown = Quoted(it),
+                .wrong = {"is not an allowed snapshot class", "n'est pas une classe d'instantanés autorisée"},
+                .fix = OneOf(classes, "spec.storage.snapshotClasses",
+                             {fmt::format("set spec.{} to one of", field),
+                              fmt::format("donnez à spec.{} l'une de ces valeurs", field)}),
+                .clauses = kLocation};
   };
   table.push_back(rule("RP-408", "volumeSnapshotClassName", !is_of_several));
   table.push_back(rule("RP-410", "volumeGroupSnapshotClassName", is_of_several));
@@ -255,8 +255,8 @@ void AddStorageRules(const api::SovereignRegion& region, const RuleContext& cont
                    .subjects = {{{"spec", "storageClassName"}}},
                    .holds = In(it, classes) && (!old_class.Present() || In(old_class.AsText(), classes)),
                    .shown = Quoted(If(old_class.Present() && In(it, classes), old_class.AsText(), it)),
-                   .wrong = {"is no storage class of the region", "n'est pas une classe de stockage de la région"},
-                   .fix = {"use one of: " + list, "utilisez l'une de : " + list},
+                   .wrong = {"is not an allowed storage class", "n'est pas une classe de stockage autorisée"},
+                   .fix = {"use one of: " + list, "utilisez l'une de ces classes : " + list},
                    .clauses = kLocation});
   // A claim that says of itself that it is bound is bound to any volume that it names, whatever its class. The
   // controller of volumes writes that into claims that are there; one that is made with it has it from whoever wrote a
@@ -267,16 +267,16 @@ void AddStorageRules(const api::SovereignRegion& region, const RuleContext& cont
                    .gate = Gate::kClaims,
                    .holds = !bound.Present() || (Request()["operation"].AsText() == "UPDATE" &&
                                                  (was_bound || IsClusterController() || IsControllerManager())),
-                   .wrong = {"says that it is bound, which only the controller of volumes may write",
-                             "se dit lié, ce que seul le contrôleur de volumes peut écrire"},
-                   .fix = {fmt::format("take the annotation {} out", kBindCompleted),
+                   .wrong = {"only the PersistentVolume controller may mark a claim as bound",
+                             "seul le contrôleur de PersistentVolumes peut marquer un PVC comme lié"},
+                   .fix = {fmt::format("remove the annotation {}", kBindCompleted),
                            fmt::format("retirez l'annotation {}", kBindCompleted)},
                    .clauses = kLocation,
                    .needs_request = true});
   if (!storage.provisioners.empty()) {
     const std::string known = ListOfNames(storage.provisioners);
-    const Sentence wrong = {"is no provisioner of the region", "n'est pas un fournisseur de volumes de la région"};
-    const Sentence fix = {"use one of: " + known, "utilisez l'un de : " + known};
+    const Sentence wrong = {"is not an allowed provisioner", "n'est pas un provisionneur autorisé"};
+    const Sentence fix = {"use one of: " + known, "utilisez l'une de ces valeurs : " + known};
     table.push_back(
         {.id = "RP-402",
          .gate = Gate::kClasses,
@@ -306,9 +306,10 @@ void AddStorageRules(const api::SovereignRegion& region, const RuleContext& cont
        .subjects = {{{"spec", "claimRef", "namespace"}}},
        .holds = it == "" || IsOfAClass(classes) || !In(it, Params()["spec"]["namespaces"].AsMap()) || same_claim,
        .shown = it + Literal("/") + claim["name"].AsText(),
-       .wrong = {"is a claim of the region, and the volume is of none of its storage classes",
-                 "est une demande de la région, et le volume n'est d'aucune de ses classes de stockage"},
-       .fix = {"set spec.storageClassName to one of: " + list, "donnez à spec.storageClassName l'une de : " + list},
+       .wrong = {"is a claim in the region, but the volume's storage class is not allowed there",
+                 "est un PVC de la région, mais la classe de stockage du volume n'y est pas autorisée"},
+       .fix = {"set spec.storageClassName to one of: " + list,
+               "donnez à spec.storageClassName l'une de ces valeurs : " + list},
        .clauses = kLocation});
   AddInlineVolumeRule(storage, table);
   if (storage.require_encryption) AddEncryptionRules(storage, IsOfAClass(classes), table);
@@ -322,13 +323,14 @@ void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context,
   const Text it = It().AsText();
   const List allowed = Literal(keys.allowed_stores);
   const Sentence fix = {"use a store that the region allows (spec.keys.allowedStores)",
-                        "utilisez un coffre que la région admet (spec.keys.allowedStores)"};
+                        "utilisez un coffre autorisé par la région (spec.keys.allowedStores)"};
   table.push_back({.id = "RP-601",
                    .gate = Gate::kStores,
                    .subjects = {{{"metadata", "name"}}},
                    .holds = Object()["kind"].AsText() != "SecretStore" || In(it, allowed),
                    .shown = it,
-                   .wrong = {"would take secrets from outside the region", "prendrait des secrets hors de la région"},
+                   .wrong = {"is not an allowed secret store, and could read secrets from outside the region",
+                             "n'est pas un coffre de secrets autorisé, et pourrait lire des secrets hors de la région"},
                    .fix = fix,
                    .clauses = kKeys});
   table.push_back({.id = "RP-602",
@@ -338,30 +340,30 @@ void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context,
                                 {{"spec", "dataFrom", "*", "sourceRef", "storeRef", "name"}}},
                    .holds = it == "" || In(it, allowed),
                    .shown = it,
-                   .wrong = {"is no secret store of the region", "n'est pas un coffre de la région"},
+                   .wrong = {"is not an allowed secret store", "n'est pas un coffre de secrets autorisé"},
                    .fix = fix,
                    .clauses = kKeys});
   // Where a store is not what is asked: a generator goes where its own spec says.
   const std::vector<std::string> kLocalGenerators = {"Password", "SSHKey", "UUID"};
-  table.push_back(
-      {.id = "RP-605",
-       .gate = Gate::kStores,
-       .subjects = {{{"spec", "data", "*", "sourceRef", "generatorRef", "kind"}},
-                    {{"spec", "dataFrom", "*", "sourceRef", "generatorRef", "kind"}},
-                    {{"spec", "selector", "generatorRef", "kind"}}},
-       .holds = it == "" || In(it, Literal(kLocalGenerators)),
-       .shown = it,
-       .wrong = {"is a generator that may ask, or tell, anybody",
-                 "est un générateur qui peut interroger, ou renseigner, n'importe qui"},
-       .fix = {"use one of: " + ListOfNames(kLocalGenerators), "utilisez l'un de : " + ListOfNames(kLocalGenerators)},
-       .clauses = kKeys});
+  table.push_back({.id = "RP-605",
+                   .gate = Gate::kStores,
+                   .subjects = {{{"spec", "data", "*", "sourceRef", "generatorRef", "kind"}},
+                                {{"spec", "dataFrom", "*", "sourceRef", "generatorRef", "kind"}},
+                                {{"spec", "selector", "generatorRef", "kind"}}},
+                   .holds = it == "" || In(it, Literal(kLocalGenerators)),
+                   .shown = it,
+                   .wrong = {"is a generator that may call external servers",
+                             "est un générateur qui peut appeler des serveurs externes"},
+                   .fix = {"use one of: " + ListOfNames(kLocalGenerators),
+                           "utilisez l'une de ces valeurs : " + ListOfNames(kLocalGenerators)},
+                   .clauses = kKeys});
   table.push_back({.id = "RP-606",
                    .gate = Gate::kStores,
                    .subjects = {{{"spec", "secretStoreRefs", "*"}}},
                    .texts = false,
                    .holds = In(It()["name"].AsText(), allowed),  // one by labels names none
                    .shown = Quoted(It()["name"].AsText()),
-                   .wrong = {"would take secrets out of the region", "emporterait des secrets hors de la région"},
+                   .wrong = {"could push secrets out of the region", "pourrait envoyer des secrets hors de la région"},
                    .fix = fix,
                    .clauses = kKeys});
   if (region.rules.storage && !region.rules.storage->classes.empty()) {
@@ -370,18 +372,17 @@ void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context,
       const Text id = It()[name.AsText()].AsText();
       return Matches(Lower(name.AsText()), kKeyParameter) && id != "" && !In(id, Literal(keys.allowed_keys));
     };
-    table.push_back(
-        {.id = "RP-603",
-         .gate = Gate::kClasses,
-         .subjects = {{{"parameters"}}},
-         .texts = false,
-         .holds =
-             !In(Object()["metadata"]["name"].AsText(), Literal(region.rules.storage->classes)) || !Any(names, asks),
-         .shown = Join(Filter(names, asks), ", "),
-         .wrong = {"names a key that is not one of the region's", "nomme une clé qui n'est pas de la région"},
-         .fix = {"use a key that the region allows (spec.keys.allowedKeys)",
-                 "utilisez une clé que la région admet (spec.keys.allowedKeys)"},
-         .clauses = kKeys});
+    table.push_back({.id = "RP-603",
+                     .gate = Gate::kClasses,
+                     .subjects = {{{"parameters"}}},
+                     .texts = false,
+                     .holds = !In(Object()["metadata"]["name"].AsText(), Literal(region.rules.storage->classes)) ||
+                              !Any(names, asks),
+                     .shown = Join(Filter(names, asks), ", "),
+                     .wrong = {"refers to a key that is not allowed", "fait référence à une clé non autorisée"},
+                     .fix = {"use a key that the region allows (spec.keys.allowedKeys)",
+                             "utilisez une clé autorisée par la région (spec.keys.allowedKeys)"},
+                     .clauses = kKeys});
   }
   // Others are out of tenants' reach (RP-601, RP-602).
   if (!keys.providers.empty() && !keys.allowed_stores.empty()) {
@@ -393,10 +394,11 @@ void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context,
                   .texts = false,
                   .holds = !concerns || providers.AreListed(),
                   .shown = providers.Shown(),
-                  .wrong = {"is no provider of the region, or not at an address of it exactly as it is listed",
-                            "n'est pas un fournisseur de la région, ou pas à une adresse telle qu'elle y est écrite"},
+                  .wrong = {"is not an allowed provider, or its address does not exactly match an allowed one",
+                            "n'est pas un fournisseur autorisé, ou son adresse ne correspond pas exactement à une "
+                            "adresse autorisée"},
                   .fix = {"use one of spec.keys.providers: " + providers.Listed("without"),
-                          "utilisez l'un de spec.keys.providers : " + providers.Listed("sans")},
+                          "utilisez un fournisseur de spec.keys.providers : " + providers.Listed("sans")},
                   .clauses = kKeys};
     };
     table.push_back(rule("RP-608", Gate::kStores, Object()["kind"].AsText() == "SecretStore"));
@@ -406,16 +408,18 @@ void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context,
   if (!keys.allowed_stores.empty()) {
     const Bool is_trusted = IsUser(context.operator_user) || IsClusterAdmin() || IsOneOf(region.rules.access.admins);
     const auto rule = [&](std::string id, Gate gate, const Bool& concerns) {
-      return Rule{.id = std::move(id),
-                  .gate = gate,
-                  .subjects = {{{"metadata", "name"}}},
-                  .holds = !concerns || !In(it, allowed) || is_trusted,
-                  .shown = it,
-                  .wrong = {"is a store of the region: only its admins say where it leads",
-                            "est un coffre de la région : seuls ses administrateurs disent où il mène"},
-                  .fix = AskOneOf(region.rules.access.admins),
-                  .clauses = kKeys,
-                  .needs_request = true};
+      return Rule{
+          .id = std::move(id),
+          .gate = gate,
+          .subjects = {{{"metadata", "name"}}},
+          .holds = !concerns || !In(it, allowed) || is_trusted,
+          .shown = it,
+          .wrong =
+              {"is a secret store of the region: only the region's admins may configure it",
+               "est un coffre de secrets de la région : seuls les administrateurs de la région peuvent le configurer"},
+          .fix = AskOneOf(region.rules.access.admins),
+          .clauses = kKeys,
+          .needs_request = true};
     };
     table.push_back(rule("RP-604", Gate::kClusterStores, Truth(true)));
     table.push_back(rule("RP-607", Gate::kStores, Object()["kind"].AsText() == "SecretStore"));

@@ -170,10 +170,10 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                    .gate = Gate::kGuards,
                    .holds = NameOfTheObject() != api::kDefaultDenyName || IsUser(context.operator_user) ||
                             IsClusterController() || IsControllerManager() || in_namespace_that_goes,
-                   .wrong = {"only the operator writes the network policy rempart-default-deny",
-                             "seul l'opérateur écrit la règle réseau rempart-default-deny"},
-                   .fix = {"declare what pods may send to in spec.network.egress of the region",
-                           "déclarez ce que les pods peuvent joindre dans spec.network.egress de la région"},
+                   .wrong = {"only the operator may change the NetworkPolicy rempart-default-deny",
+                             "seul l'opérateur peut modifier la NetworkPolicy rempart-default-deny"},
+                   .fix = {"declare allowed destinations in the region's spec.network.egress",
+                           "déclarez les destinations autorisées dans spec.network.egress de la région"},
                    .clauses = kEgressClauses,
                    .needs_request = true});
   const List to = It()["to"].AsList();
@@ -195,12 +195,13 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                                             Literal("namespaceSelector"));
                                 }),
                         ", ")),
-       .wrong = {"opens more than the region declares", "ouvre plus que la région ne déclare"},
-       .fix = {"in a NetworkPolicy of Kubernetes, under `to`, name pods of the namespace, namespaces of the region by "
-               "its label, kube-dns, or addresses within a range of spec.network.egress that is declared without ports",
-               "dans une NetworkPolicy de Kubernetes, sous `to`, désignez des pods de l'espace de noms, des espaces de "
-               "la région par son étiquette, kube-dns, ou des adresses d'une plage de spec.network.egress déclarée "
-               "sans ports"},
+       .wrong = {"allows more egress than the region declares",
+                 "autorise plus de trafic sortant que la région n'en déclare"},
+       .fix = {"use a Kubernetes NetworkPolicy whose `to` selects only pods of the namespace, the region's namespaces "
+               "by its label, kube-dns, or addresses in a spec.network.egress range without ports",
+               "utilisez une NetworkPolicy Kubernetes dont `to` ne sélectionne que des pods de l'espace de noms, les "
+               "espaces de noms de la région par son étiquette, kube-dns, ou des adresses d'une plage sans ports de "
+               "spec.network.egress"},
        .clauses = kEgressClauses});
   // Calico's selectors match network sets as well as pods. A set could thus count as a pod of the namespace, to which
   // the operator's own policy allows egress.
@@ -212,10 +213,11 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
        .subjects = {{{"spec", "nets", "*"}}, {{"spec", "allowedEgressDomains", "*"}}},
        .holds = RangeWithin(it, open) || InRange(it, open),
        .shown = it,
-       .wrong = {"is not open to the region's pods, and policies would take it for one of them",
-                 "n'est pas ouvert aux pods de la région, et les règles réseau le prendraient pour l'un d'eux"},
-       .fix = {"name addresses within a range of spec.network.egress that is declared without ports",
-               "désignez des adresses d'une plage de spec.network.egress déclarée sans ports"},
+       .wrong = {"is not an allowed destination, but network policies would treat it as a pod of the region",
+                 "n'est pas une destination autorisée, mais les politiques réseau la traiteraient comme un pod de la "
+                 "région"},
+       .fix = {"use addresses in a spec.network.egress range without ports",
+               "utilisez des adresses d'une plage sans ports de spec.network.egress"},
        .clauses = kEgressClauses});
   // Cluster-wide policies override a NetworkPolicy, or add to it. `specs` is Cilium's.
   const auto opens_no_more = [&](const Item& spec) {
@@ -228,25 +230,27 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
        .subjects = {{{"metadata", "name"}}},
        .holds = opens_no_more(Object()["spec"]) && All(Object()["specs"].AsList(), opens_no_more),
        .shown = It().AsText(),
-       .wrong = {"opens more to the region's pods than the region declares",
-                 "ouvre aux pods de la région plus que la région ne déclare"},
-       .fix = {"leave its namespaces out by their labels, or name addresses within a range of spec.network.egress that "
-               "is declared without ports",
-               "excluez ses espaces de noms par leurs étiquettes, ou désignez des adresses d'une plage de "
-               "spec.network.egress déclarée sans ports"},
+       .wrong = {"allows the region's pods more egress than the region declares",
+                 "autorise aux pods de la région plus de trafic sortant qu'elle n'en déclare"},
+       .fix =
+           {"exclude the region's namespaces by label, or use addresses in a spec.network.egress range without ports",
+            "excluez les espaces de noms de la région par étiquette, ou utilisez des adresses d'une plage sans ports "
+            "de spec.network.egress"},
        .clauses = kEgressClauses});
   const auto networks = [&](std::string id, Gate gate) {
-    return Rule{.id = std::move(id),
-                .gate = gate,
-                .subjects = {{{"metadata", "annotations", std::string(kPodNetworks)}},
-                             {{"metadata", "annotations", std::string(kPodDefaultNetwork)}}},
-                .holds = it == "" || In(it, Literal(region.rules.network->pod_networks)),
-                .shown = it,
-                .wrong = {"is a network to which the region's network policies do not apply",
-                          "est un réseau auquel les règles réseau de la région ne s'appliquent pas"},
-                .fix = {"take the annotation out, or have its text named in spec.network.podNetworks of the region",
-                        "retirez l'annotation, ou faites nommer son texte dans spec.network.podNetworks de la région"},
-                .clauses = kEgressClauses};
+    return Rule{
+        .id = std::move(id),
+        .gate = gate,
+        .subjects = {{{"metadata", "annotations", std::string(kPodNetworks)}},
+                     {{"metadata", "annotations", std::string(kPodDefaultNetwork)}}},
+        .holds = it == "" || In(it, Literal(region.rules.network->pod_networks)),
+        .shown = it,
+        .wrong = {"is a network to which the region's network policies do not apply",
+                  "est un réseau auquel les politiques réseau de la région ne s'appliquent pas"},
+        .fix = {"remove the annotation, or ask the region's admins to add its value to spec.network.podNetworks",
+                "retirez l'annotation, ou demandez aux administrateurs de la région d'ajouter sa valeur à "
+                "spec.network.podNetworks"},
+        .clauses = kEgressClauses};
   };
   table.push_back(networks("RP-517", Gate::kPods));
   // The API server copies a Binding's annotations to the pod, and accepts annotations in a status update.

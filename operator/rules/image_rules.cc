@@ -95,9 +95,11 @@ Rule ReleaseWaveRule(const Bool& exception) {
   Rule rule = ImageRule(
       "RP-304", !RestrictionOfImage().Present() || NamespaceIsLinked("waves") || KeepsImage() || exception,
       {"belongs to a release whose wave has not started in this namespace, or that was aborted or rolled back",
-       "appartient à une version dont la vague n'a pas commencé dans cet espace de noms, ou qui a été retirée"},
-      {"wait for the wave, or use the image that is due here: kubectl get configmap rempart-images -o yaml",
-       "attendez la vague, ou utilisez l'image prévue ici : kubectl get configmap rempart-images -o yaml"},
+       "appartient à une version dont la vague n'a pas commencé dans cet espace de noms, ou qui a été interrompue ou "
+       "annulée"},
+      {"wait for the wave, or use the image assigned to this namespace: kubectl get configmap rempart-images -o yaml",
+       "attendez la vague, ou utilisez l'image attribuée à cet espace de noms : kubectl get configmap rempart-images "
+       "-o yaml"},
       "SecNumCloud 3.2: 12.10.c, 14.2.b");
   rule.needs_request = true;
   return rule;
@@ -142,25 +144,24 @@ void AddImageRules(const api::SovereignRegion& region, const RuleContext& contex
     const std::string list = ListOfNames(images.registries);
     table.push_back(ImageRule(
         "RP-301", allowed,
-        {"comes from a registry that the region does not allow", "vient d'un registre que la région n'admet pas"},
-        {"use one of: " + list, "utilisez l'un de : " + list}, "SecNumCloud 3.2: 12.10.c"));
+        {"comes from a registry that the region does not allow", "provient d'un registre que la région n'autorise pas"},
+        {"use one of: " + list, "utilisez l'un de ces registres : " + list}, "SecNumCloud 3.2: 12.10.c"));
   }
   if (images.require_digest) {
-    Rule digest =
-        ImageRule("RP-302", Matches(it, "@sha256:[0-9a-f]{64}$"),
-                  {"has no sha256 digest, which alone says for good what it is",
-                   "n'a pas de condensat sha256, qui seul dit pour toujours ce qu'elle est"},
-                  {"write <image>@sha256:<digest>", "écrivez <image>@sha256:<condensat>"}, "SecNumCloud 3.2: 12.10.c");
+    Rule digest = ImageRule(
+        "RP-302", Matches(it, "@sha256:[0-9a-f]{64}$"), {"is not pinned by digest", "n'est pas épinglée par condensat"},
+        {"write <image>@sha256:<digest>", "écrivez <image>@sha256:<condensat>"}, "SecNumCloud 3.2: 12.10.c");
     digest.implied_by = "RP-303";  // what is released is a digest
     table.push_back(std::move(digest));
   }
   if (images.require_release) {
-    table.push_back(ImageRule(
-        "RP-303", In(After(it, "@"), Params()["spec"]["released"].AsMap()),
-        {"has not been released to the region", "n'a pas été admise dans la région"},
-        {"have its digest released, by an airlock's Release or in the region's spec.images.released",
-         "faites admettre son condensat, par une Release d'un sas (Airlock) ou dans spec.images.released de la région"},
-        "SecNumCloud 3.2: 12.10.c, 14.2.b"));
+    table.push_back(
+        ImageRule("RP-303", In(After(it, "@"), Params()["spec"]["released"].AsMap()),
+                  {"has not been released to the region", "n'a pas été admise dans la région"},
+                  {"release its digest through an airlock's Release, or add it to the region's spec.images.released",
+                   "faites admettre son condensat par une Release d'un sas (Airlock), ou ajoutez-le à "
+                   "spec.images.released de la région"},
+                  "SecNumCloud 3.2: 12.10.c, 14.2.b"));
     // The operator's pods are dry runs that ask whether a controller's would be admitted.
     if (context.staged_releases)
       table.push_back(

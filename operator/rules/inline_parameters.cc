@@ -28,7 +28,7 @@ class Inliner {
   explicit Inliner(const Json& parameters) : parameters_(parameters) {}
 
   NodePtr Inline(const NodePtr& node) {
-    if (node->op == Op::kVariable && node->text == "params") why_ = "it looks things up that only the cluster knows";
+    if (node->op == Op::kVariable && node->text == "params") why_ = "it needs data that only the cluster has";
     if (const std::string_view map = MapOfParameters(*node); !map.empty()) return Literal(std::string(map));
     Node copy = *node;
     for (NodePtr& child : copy.of) child = Inline(child);
@@ -41,9 +41,9 @@ class Inliner {
   NodePtr Literal(const std::string& map) {
     Node list{.op = Op::kLiteralTexts};
     if (map == "nodes" && !parameters_["spec"].contains(map)) {
-      why_ = "which nodes are qualified changes as they come and go, and a static policy has no parameters";
+      why_ = "the list of qualified nodes changes over time, and a static policy has no parameters";
     } else if (const auto spec = parameters_["spec"].find(map); spec == parameters_["spec"].end()) {
-      why_ = fmt::format("it looks up {}, which a static policy has no parameters for", map);
+      why_ = fmt::format("it looks up {}, and a static policy has no parameters", map);
     } else {
       std::size_t bytes = 0;
       for (const auto& [key, unused] : spec->items()) {
@@ -52,8 +52,7 @@ class Inliner {
       }
       if (bytes > kInlined) {
         why_ = fmt::format(
-            "{} entries are more than an expression of the API server may hold, and a static policy has "
-            "no parameters",
+            "{} entries exceed the API server's size limit for an expression, and a static policy has no parameters",
             list.texts.size());
       }
     }

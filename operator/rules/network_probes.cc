@@ -27,7 +27,7 @@ std::optional<std::string> ProbeAddress(const Ranges& ranges, bool inside) {
 // `make` with an address outside the ranges.
 CreatedOr Outside(const Ranges& ranges, const std::function<Created(const std::string& address)>& make) {
   if (const auto address = ProbeAddress(ranges, false)) return make(*address);
-  return std::unexpected("the region's ranges hold every address that a probe could have");
+  return std::unexpected("the region's ranges include every address that a probe could use");
 }
 
 std::string FirstOf(const std::vector<std::string>& names, const std::string& none) {

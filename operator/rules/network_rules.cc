@@ -29,13 +29,13 @@ constexpr char kIngressAnnotation[] =
     R"(^(konghq\.com/(plugins|override)|getambassador\.io/config|zalando\.org/skipper-(filter|routes)|)"
     R"(alb\.ingress\.kubernetes\.io/auth-))";
 
-const Sentence kAsksBalancer = {"asks a load balancer for what the region does not name",
-                                "demande à un répartiteur de charge ce que la région ne nomme pas"};
+const Sentence kAsksBalancer = {"is a load balancer annotation that the region does not allow",
+                                "est une annotation de répartiteur de charge que la région n'autorise pas"};
 const Sentence kNameAnnotation = {
-    "take it out, or have it named in spec.network.loadBalancerAnnotations of the region",
-    "retirez-la, ou faites-la nommer dans spec.network.loadBalancerAnnotations de la région"};
-const Sentence kNoService = {"is a backend that is no Service of the core group",
-                             "est une destination qui n'est pas un Service du groupe de base"};
+    "remove it, or ask the region's admins to add it to spec.network.loadBalancerAnnotations",
+    "retirez-la, ou demandez aux administrateurs de la région de l'ajouter à spec.network.loadBalancerAnnotations"};
+const Sentence kNoService = {"is a backend that is not a core Kubernetes Service",
+                             "est un backend qui n'est pas un Service natif de Kubernetes"};
 
 // "net.gke.io ServiceImport": of a reference, which names the kind's group in this member.
 Text KindOf(const Item& reference, std::string_view group) {
@@ -48,11 +48,12 @@ Sentence HowToChooseBalancer(std::vector<std::string> classes) {
   Sentence remove = {"remove spec.loadBalancerClass to get the provider's default load balancer",
                      "retirez spec.loadBalancerClass pour avoir le répartiteur par défaut du fournisseur"};
   if (has_default && classes.empty()) return remove;
-  const Sentence set = OneOf(classes, "spec.network.loadBalancerClasses",
-                             {"set spec.loadBalancerClass to one of", "donnez à spec.loadBalancerClass l'une de"});
+  const Sentence set =
+      OneOf(classes, "spec.network.loadBalancerClasses",
+            {"set spec.loadBalancerClass to one of", "donnez à spec.loadBalancerClass l'une de ces valeurs"});
   if (has_default) return {remove.en + ", or " + set.en, remove.fr + ", ou " + set.fr};
   return {set.en + "; a Service without a class needs spec.network.allowDefaultLoadBalancer",
-          set.fr + " ; un Service sans classe demande spec.network.allowDefaultLoadBalancer"};
+          set.fr + " ; un Service sans classe nécessite spec.network.allowDefaultLoadBalancer"};
 }
 
 // Of the key of an annotation: whether the pattern finds it, in any case of letters, and it is not allowed.
@@ -74,26 +75,28 @@ void AddNetworkRules(const api::SovereignRegion& region, Table& table) {
   const auto& network = *region.rules.network;
   const Text it = It().AsText();
   if (!network.allow_external_name) {
-    table.push_back({.id = "RP-501",
-                     .gate = Gate::kServices,
-                     .subjects = {{{"spec", "type"}}},
-                     .holds = it != "ExternalName",
-                     .shown = it + Literal(" ") + Object()["spec"]["externalName"].AsText(),
-                     .wrong = {"hands clients on to another name, which may lead anywhere",
-                               "renvoie les clients à un autre nom, qui peut mener n'importe où"},
-                     .fix = {"use a Service with a selector, or let clients ask for that name itself",
-                             "utilisez un Service avec un sélecteur, ou laissez les clients demander ce nom même"},
-                     .clauses = kClauses});
+    table.push_back(
+        {.id = "RP-501",
+         .gate = Gate::kServices,
+         .subjects = {{{"spec", "type"}}},
+         .holds = it != "ExternalName",
+         .shown = it + Literal(" ") + Object()["spec"]["externalName"].AsText(),
+         .wrong = {"sends clients to another DNS name, which may point outside the region",
+                   "renvoie les clients vers un autre nom DNS, qui peut pointer hors de la région"},
+         .fix = {"use a Service with a selector, or have clients use that name directly",
+                 "utilisez un Service avec un sélecteur, ou faites utiliser ce nom directement par les clients"},
+         .clauses = kClauses});
   }
-  table.push_back({.id = "RP-502",
-                   .gate = Gate::kServices,
-                   .subjects = {{{"spec", "externalIPs", "*"}}},
-                   .holds = Truth(false),
-                   .shown = it,
-                   .wrong = {"is an address that the Service takes for itself, wherever it belongs",
-                             "est une adresse que le Service s'attribue, où qu'elle soit"},
-                   .fix = {"take spec.externalIPs out", "retirez spec.externalIPs"},
-                   .clauses = kClauses});
+  table.push_back(
+      {.id = "RP-502",
+       .gate = Gate::kServices,
+       .subjects = {{{"spec", "externalIPs", "*"}}},
+       .holds = Truth(false),
+       .shown = it,
+       .wrong = {"is an external IP, which lets a Service intercept traffic to any address",
+                 "est une IP externe, qui permet à un Service d'intercepter le trafic de n'importe quelle adresse"},
+       .fix = {"remove spec.externalIPs", "retirez spec.externalIPs"},
+       .clauses = kClauses});
   const Text balancer = It()["loadBalancerClass"].AsText();
   table.push_back(
       {.id = "RP-503",
@@ -102,8 +105,7 @@ void AddNetworkRules(const api::SovereignRegion& region, Table& table) {
        .texts = false,
        .holds = It()["type"].AsText() != "LoadBalancer" || In(balancer, Literal(network.load_balancer_classes)),
        .shown = Quoted(balancer),
-       .wrong = {"is no load balancer class of the region",
-                 "n'est pas une classe de répartiteur de charge de la région"},
+       .wrong = {"is not an allowed load balancer class", "n'est pas une classe de répartiteur de charge autorisée"},
        .fix = HowToChooseBalancer(network.load_balancer_classes),
        .clauses = kClauses});
   if (!network.load_balancer_classes.empty()) {  // without one there is no Service that could have such annotations
@@ -176,31 +178,34 @@ void AddIngressRules(const api::RegionRules::Network& network, Table& table) {
   const List classes = Literal(*network.ingress_classes);
   const Text old_name = Object()["metadata"]["annotations"]["kubernetes.io/ingress.class"].AsText();
   const Bool is_named = In(it, classes) || (it == "" && old_name != "");
-  table.push_back({.id = "RP-510",
-                   .gate = Gate::kIngresses,
-                   .subjects = {{{"spec", "ingressClassName"}}},
-                   .holds = is_named && (old_name == "" || In(old_name, classes)),
-                   .shown = Quoted(If(is_named, old_name, it)),
-                   .wrong = {"is no ingress class of the region", "n'est pas une classe d'entrée de la région"},
-                   .fix = OneOf(*network.ingress_classes, "spec.network.ingressClasses",
-                                {"set spec.ingressClassName to one of", "donnez à spec.ingressClassName l'une de"}),
-                   .clauses = kClauses});
+  table.push_back(
+      {.id = "RP-510",
+       .gate = Gate::kIngresses,
+       .subjects = {{{"spec", "ingressClassName"}}},
+       .holds = is_named && (old_name == "" || In(old_name, classes)),
+       .shown = Quoted(If(is_named, old_name, it)),
+       .wrong = {"is not an allowed ingress class", "n'est pas une classe d'Ingress autorisée"},
+       .fix = OneOf(*network.ingress_classes, "spec.network.ingressClasses",
+                    {"set spec.ingressClassName to one of", "donnez à spec.ingressClassName l'une de ces valeurs"}),
+       .clauses = kClauses});
   if (network.ingress_classes->empty()) return;  // there is no Ingress that could have the following
   const auto leads_away = Asks(kIngressAnnotation, network.ingress_annotations);
   const auto asks_balancer = Asks(kBalancerAnnotation, network.ingress_annotations);
   const auto asks = [&](const Item& key) { return leads_away(key) || asks_balancer(key); };
   const List keys = KeysOf(It().AsMap());
-  table.push_back({.id = "RP-514",
-                   .gate = Gate::kIngresses,
-                   .subjects = {{{"metadata", "annotations"}}},
-                   .texts = false,
-                   .holds = !Any(keys, asks),
-                   .shown = Join(Filter(keys, asks), ", "),
-                   .wrong = {"may send traffic elsewhere, or let somebody else decide on it",
-                             "peut envoyer du trafic ailleurs, ou en laisser décider un autre"},
-                   .fix = {"take it out, or have it named in spec.network.ingressAnnotations of the region",
-                           "retirez-la, ou faites-la nommer dans spec.network.ingressAnnotations de la région"},
-                   .clauses = kClauses});
+  table.push_back(
+      {.id = "RP-514",
+       .gate = Gate::kIngresses,
+       .subjects = {{{"metadata", "annotations"}}},
+       .texts = false,
+       .holds = !Any(keys, asks),
+       .shown = Join(Filter(keys, asks), ", "),
+       .wrong = {"may divert traffic, or let another server control it",
+                 "peut détourner le trafic, ou en confier le contrôle à un autre serveur"},
+       .fix =
+           {"remove it, or ask the region's admins to add it to spec.network.ingressAnnotations",
+            "retirez-la, ou demandez aux administrateurs de la région de l'ajouter à spec.network.ingressAnnotations"},
+       .clauses = kClauses});
   // A backend by itself, or a rule with paths, each of which has one.
   const auto is_resource = [](const Item& backend) { return backend["resource"].Present(); };
   const auto of_path = [&](const Item& path) { return is_resource(path["backend"]); };
@@ -216,21 +221,22 @@ void AddIngressRules(const api::RegionRules::Network& network, Table& table) {
                                 [](const Item& path) { return KindOf(path["backend"]["resource"], "apiGroup"); }),
                         ", ")),
        .wrong = kNoService,
-       .fix = {"name a Service under backend.service", "désignez un Service sous backend.service"},
+       .fix = {"use a Service in backend.service", "indiquez un Service dans backend.service"},
        .clauses = kClauses});
 }
 
 void AddGatewayRules(const api::RegionRules::Network& network, Table& table) {
   const Text it = It().AsText();
-  table.push_back({.id = "RP-511",
-                   .gate = Gate::kGateways,
-                   .subjects = {{{"spec", "gatewayClassName"}}},
-                   .holds = In(it, Literal(*network.gateway_classes)),
-                   .shown = Quoted(it),
-                   .wrong = {"is no gateway class of the region", "n'est pas une classe de passerelle de la région"},
-                   .fix = OneOf(*network.gateway_classes, "spec.network.gatewayClasses",
-                                {"set spec.gatewayClassName to one of", "donnez à spec.gatewayClassName l'une de"}),
-                   .clauses = kClauses});
+  table.push_back(
+      {.id = "RP-511",
+       .gate = Gate::kGateways,
+       .subjects = {{{"spec", "gatewayClassName"}}},
+       .holds = In(it, Literal(*network.gateway_classes)),
+       .shown = Quoted(it),
+       .wrong = {"is not an allowed gateway class", "n'est pas une classe de passerelle autorisée"},
+       .fix = OneOf(*network.gateway_classes, "spec.network.gatewayClasses",
+                    {"set spec.gatewayClassName to one of", "donnez à spec.gatewayClassName l'une de ces valeurs"}),
+       .clauses = kClauses});
   if (network.gateway_classes->empty()) return;  // there is no Gateway that could have the following
   const Bool has_parameters = It()["infrastructure"]["parametersRef"].Present();
   table.push_back(
@@ -240,9 +246,9 @@ void AddGatewayRules(const api::RegionRules::Network& network, Table& table) {
        .texts = false,
        .holds = !has_parameters && IsEmpty(It()["addresses"].AsList()),
        .shown = If(has_parameters, Literal("infrastructure.parametersRef"), Literal("addresses")),
-       .wrong = {"chooses a proxy or addresses that the region does not know",
-                 "choisit un mandataire ou des adresses que la région ne connaît pas"},
-       .fix = {"take spec.infrastructure.parametersRef and spec.addresses out: the gateway class says what they are",
+       .wrong = {"selects a proxy or addresses that the region has not declared",
+                 "sélectionne un proxy ou des adresses que la région n'a pas déclarés"},
+       .fix = {"remove spec.infrastructure.parametersRef and spec.addresses: the gateway class sets them",
                "retirez spec.infrastructure.parametersRef et spec.addresses : la classe de passerelle les fixe"},
        .clauses = kClauses});
   // Some controllers take the Gateway's own annotations along to what they make of it.
@@ -286,8 +292,8 @@ void AddRouteRule(Table& table) {
                    Join(MapEach(backends, [&](const Item& one) { return kinds(others(named_by_filters(one))); }), ""),
                    kinds(others(backends))),
        .wrong = kNoService,
-       .fix = {"name Services in backendRefs, and in the backendRef of filters",
-               "désignez des Services dans backendRefs, et dans le backendRef des filtres"},
+       .fix = {"use only Services in backendRefs, and in the backendRef of filters",
+               "n'utilisez que des Services dans backendRefs et dans le backendRef des filtres"},
        .clauses = kClauses});
 }
 
@@ -315,7 +321,7 @@ void AddBalancerPathRule(const api::SovereignRegion& region, const RuleContext& 
        .subjects = {{{"spec", "externalTrafficPolicy"}}},
        .holds = Object()["spec"]["type"].AsText() != "LoadBalancer" || It().AsText() == "Local" || as_before,
        .shown = Literal("Cluster"),
-       .wrong = {"lets traffic pass through nodes outside the region, which others' load balancers need",
+       .wrong = {"lets traffic pass through nodes outside the region, which other load balancers need",
                  "laisse passer le trafic par des nœuds hors de la région, dont d'autres répartiteurs ont besoin"},
        .fix = {"set spec.externalTrafficPolicy to Local", "donnez à spec.externalTrafficPolicy la valeur Local"},
        .clauses = kClauses});

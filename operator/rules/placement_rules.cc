@@ -60,7 +60,7 @@ void AddPlacementRules(const api::SovereignRegion& region, const RuleContext& co
                    .holds = it == "" || IsQualified(it),
                    .shown = it,
                    .wrong = not_a_node,
-                   .fix = {"take spec.nodeName out: the scheduler chooses a node of the region",
+                   .fix = {"remove spec.nodeName: the scheduler chooses a node of the region",
                            "retirez spec.nodeName : l'ordonnanceur choisit un nœud de la région"},
                    .clauses = kHosted});
   table.push_back({.id = "RP-102",
@@ -78,7 +78,7 @@ void AddPlacementRules(const api::SovereignRegion& region, const RuleContext& co
          .subjects = {{{"spec", "nodeSelector", std::string(api::kNodeRegionLabel)}}},
          .holds = it == std::string_view(name),
          .shown = Quoted(it),
-         .wrong = {"does not hold the pod to the region's nodes", "ne tient pas le pod aux nœuds de la région"},
+         .wrong = {"does not restrict the pod to the region's nodes", "ne limite pas le pod aux nœuds de la région"},
          .fix = {fmt::format("add to spec.nodeSelector: \"{}\": \"{}\"", api::kNodeRegionLabel, name),
                  fmt::format("ajoutez à spec.nodeSelector : \"{}\": \"{}\"", api::kNodeRegionLabel, name)},
          .clauses = kHosted});
@@ -95,24 +95,28 @@ void AddPlacementRules(const api::SovereignRegion& region, const RuleContext& co
          .texts = false,
          .holds = (key != api::kOutsideTaint && !all_taints) || is_held,
          .shown = If(key == "", Literal("(every taint)"), key),
-         .wrong = {"tolerates the taint of nodes outside the region", "tolère la marque des nœuds hors de la région"},
-         .fix = {fmt::format("name the key that is meant, or add to spec.nodeSelector: \"{}\": \"{}\"",
-                             api::kNodeRegionLabel, name),
-                 fmt::format("nommez la clé voulue, ou ajoutez à spec.nodeSelector : \"{}\": \"{}\"",
+         .wrong = {"tolerates the taint of nodes outside the region", "tolère le taint des nœuds hors de la région"},
+         .fix = {fmt::format(
+                     "tolerate only the taint keys that the pod needs, or add to spec.nodeSelector: \"{}\": \"{}\"",
+                     api::kNodeRegionLabel, name),
+                 fmt::format("ne tolérez que les clés de taint nécessaires au pod, ou ajoutez à spec.nodeSelector : "
+                             "\"{}\": \"{}\"",
                              api::kNodeRegionLabel, name)},
          .clauses = kHosted});
   }
   // The kubelet runs it from a file, whether or not the API server takes its mirror: to refuse that would only hide it.
-  table.push_back({.id = "RP-105",
-                   .gate = Gate::kPods,
-                   .subjects = {{{"metadata", "annotations", "kubernetes.io/config.mirror"}}},
-                   .holds = it == "",
-                   .wrong = {"is a static pod: a kubelet runs it from a file, and no admission holds it",
-                             "est un pod statique : un kubelet le lance depuis un fichier, sans aucun contrôle"},
-                   .fix = {"take its manifest off the node, and apply it to the API server",
-                           "retirez son manifeste du nœud, et appliquez-le au serveur d'API"},
-                   .clauses = kHosted,
-                   .audit_only = true});
+  table.push_back(
+      {.id = "RP-105",
+       .gate = Gate::kPods,
+       .subjects = {{{"metadata", "annotations", "kubernetes.io/config.mirror"}}},
+       .holds = it == "",
+       .wrong =
+           {"is a static pod: a kubelet runs it from a file, which bypasses admission control",
+            "est un pod statique : un kubelet le lance depuis un fichier, ce qui contourne le contrôle d'admission"},
+       .fix = {"remove its manifest from the node, and apply it to the API server",
+               "retirez son manifeste du nœud, et appliquez-le au serveur d'API"},
+       .clauses = kHosted,
+       .audit_only = true});
 }
 
 void AddNodeRules(const api::SovereignRegion& region, const RuleContext& context, Table& table) {
@@ -122,17 +126,18 @@ void AddNodeRules(const api::SovereignRegion& region, const RuleContext& context
   for (const Item& node : {Object(), OldObject()})
     for (const std::string_view label : {api::kNodeRegionLabel, api::kNodeLostRegionLabel})
       concerns = concerns || node["metadata"]["labels"][label].AsText() == std::string_view(region.meta.key.name);
-  table.push_back({.id = "RP-201",
-                   .gate = Gate::kNodes,
-                   .holds = IsUser(context.operator_user) || !concerns ||
-                            (is_update && OursAreIn(Object(), OldObject()) && OursAreIn(OldObject(), Object())) ||
-                            NamesItsRegion(region),
-                   .wrong = {fmt::format("labels under {} are set by Rempart alone", kNodePrefix),
-                             fmt::format("les étiquettes {} ne sont posées que par Rempart", kNodePrefix)},
-                   .fix = {"leave them: a node qualifies by its location, see kubectl rempart explain node",
-                           "laissez-les : un nœud se qualifie par son emplacement, voir kubectl rempart explain node"},
-                   .clauses = kHosted,
-                   .needs_request = true});
+  table.push_back(
+      {.id = "RP-201",
+       .gate = Gate::kNodes,
+       .holds = IsUser(context.operator_user) || !concerns ||
+                (is_update && OursAreIn(Object(), OldObject()) && OursAreIn(OldObject(), Object())) ||
+                NamesItsRegion(region),
+       .wrong = {fmt::format("only Rempart may set labels under {}", kNodePrefix),
+                 fmt::format("seul Rempart peut définir les étiquettes {}", kNodePrefix)},
+       .fix = {"do not change them: a node qualifies by its location, see kubectl rempart explain node",
+               "ne les modifiez pas : un nœud est qualifié par son emplacement, voir kubectl rempart explain node"},
+       .clauses = kHosted,
+       .needs_request = true});
 }
 
 }  // namespace rempart::rules

@@ -135,14 +135,14 @@ class PodSecurityEvaluator {
   struct Fix {
     std::string_view en, fr;
   };
-  static constexpr Fix kTakeItOut{"take it out", "retirez-le"};
-  static constexpr Fix kUseAClaim{"use a PersistentVolumeClaim, or a volume of a kind that is allowed",
-                                  "utilisez un PersistentVolumeClaim, ou un volume d'un type admis"};
+  static constexpr Fix kTakeItOut{"remove it", "retirez-le"};
+  static constexpr Fix kUseAClaim{"use a PersistentVolumeClaim, or an allowed volume type",
+                                  "utilisez un PersistentVolumeClaim, ou un volume d'un type autorisé"};
   static constexpr Fix kSetFalse{"set it to false", "donnez-lui la valeur false"};
-  static constexpr Fix kSetTrue{"set it to true, and have the image run as another user than root",
-                                "donnez-lui la valeur true, et faites tourner l'image sous un autre compte que root"};
-  static constexpr Fix kOtherUser{"name another user than root, whom the image can run as",
-                                  "nommez un autre compte que root, sous lequel l'image peut tourner"};
+  static constexpr Fix kSetTrue{"set it to true, and run the image as a non-root user",
+                                "donnez-lui la valeur true, et exécutez l'image avec un utilisateur non root"};
+  static constexpr Fix kOtherUser{"set a non-root user that the image can run as",
+                                  "indiquez un utilisateur non root avec lequel l'image peut s'exécuter"};
   static constexpr Fix kProfile{"set its type to RuntimeDefault", "donnez à son type la valeur RuntimeDefault"};
   static constexpr Fix kDropAll{"set it to [ALL]", "donnez-lui la valeur [ALL]"};
 
@@ -241,17 +241,14 @@ class PodSecurityEvaluator {
 
 Rule PodSecurityRule(PodSecurity level) {
   const std::string_view name = api::LevelOf(level);
-  return {
-      .id = kPodSecurityRule,
-      .gate = Gate::kPods,
-      .holds = Truth(true),
-      .wrong = {fmt::format("is against Pod Security's level {}, which the region keeps its namespaces at", name),
-                fmt::format("est contraire au niveau {} de Pod Security, que la région impose à ses espaces de noms",
-                            name)},
-      .fix = {"write what the level asks for, see the field's own message",
-              "écrivez ce que le niveau demande, voir le message propre au champ"},
-      .clauses = kPodSecurityClauses,
-      .audit_only = true};
+  return {.id = kPodSecurityRule,
+          .gate = Gate::kPods,
+          .holds = Truth(true),
+          .wrong = {fmt::format("violates the Pod Security level {}, which the region requires", name),
+                    fmt::format("enfreint le niveau Pod Security {}, que la région impose", name)},
+          .fix = {"change the field as its own message says", "modifiez le champ comme l'indique son propre message"},
+          .clauses = kPodSecurityClauses,
+          .audit_only = true};
 }
 
 std::vector<Violation> EvaluatePodSecurity(PodSecurity level, api::RegionRules::Language language, const Json& pod,

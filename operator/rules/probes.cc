@@ -60,8 +60,8 @@ class Maker {
     if (!against.contains(rule.id)) {  // it exempts who sends it
       made->from = stranger_;
       against = Against(*made);
-      if (!against.contains(rule.id)) return std::unexpected("the region lets everybody do what this rule is about"s);
-      made->unsent = fmt::format("the rule lets {} pass, who would send it", sender_.user);
+      if (!against.contains(rule.id)) return std::unexpected("the region exempts every user from this rule"s);
+      made->unsent = fmt::format("the rule exempts {}, which would send the probe", sender_.user);
     }
     against.erase(rule.id);
     made->also.assign(against.begin(), against.end());
@@ -76,8 +76,8 @@ class Maker {
     made->from = sender_;
     const auto against = Against(*made);
     if (against.empty()) return made;
-    return std::unexpected(fmt::format("{} stands against every request of this kind that {} sends",
-                                       fmt::join(against, ", "), sender_.user));
+    return std::unexpected(
+        fmt::format("{} denies every request of this kind from {}", fmt::join(against, ", "), sender_.user));
   }
 
  private:
@@ -126,7 +126,7 @@ class Maker {
   Probe NodeWith(const Json& metadata) const {
     const std::string name = nodes_.empty() ? std::string(kProbeName) : *nodes_.begin();
     Probe probe = Update(Gate::kNodes, api::kNodes, probe::RegionNode(name, Name()), {{"metadata", metadata}});
-    if (nodes_.empty()) probe.unsent = "it takes a node of the region, and there is none";
+    if (nodes_.empty()) probe.unsent = "the probe needs a node of the region, and there is none";
     return probe;
   }
   Probe Exec() const {
@@ -142,7 +142,7 @@ class Maker {
   Made ForeignBinding() const { return BindingTo(UnknownNode()); }
   // To a node of the region, so that no other gate is against it.
   Made GoodBinding() const {
-    if (nodes_.empty()) return std::unexpected("no node qualifies, so that no binding can pass"s);
+    if (nodes_.empty()) return std::unexpected("no node qualifies, so no binding can be admitted"s);
     return BindingTo(*nodes_.begin());
   }
   Made NetworkByBinding() const {
@@ -216,7 +216,7 @@ class Maker {
       store["spec"]["provider"] = provider;
       return store;
     }
-    return std::unexpected("the region lists all providers that a store of this probe could have"s);
+    return std::unexpected("the region lists every provider that the probe's store could use"s);
   }
   static Json OfTheCluster(Json store) {
     store["kind"] = probe::kClusterStores.kind;
@@ -299,7 +299,7 @@ class Maker {
     Probe probe = Update(Gate::kPods, api::kPods, Pod(),
                          {{"spec", {{"ephemeralContainers", Json::array({std::move(container)})}}}});
     probe.subresource = "ephemeralcontainers";
-    probe.unsent = "it takes a pod that is there, and the one that probes name is not";
+    probe.unsent = "the probe needs an existing pod, and the probe pod does not exist";
     return probe;
   }
   std::string UnknownNode() const {
@@ -314,7 +314,7 @@ class Maker {
   }
   Made VolumeForAClaim() const {
     const Json of = parameters_.value("/spec/namespaces"_json_pointer, Json::object());
-    if (of.empty()) return std::unexpected("it takes a namespace of the region, and none is known"s);
+    if (of.empty()) return std::unexpected("the probe needs a namespace of the region, and none is known"s);
     Json volume = Volume("");
     volume["spec"].erase("storageClassName");
     volume["spec"]["claimRef"] = {{"namespace", of.begin().key()}, {"name", kProbeName}};
@@ -452,7 +452,7 @@ class Maker {
       case Gate::kNodeProxy:
         break;  // see above
     }
-    return std::unexpected("no probe has been written for this gate"s);
+    return std::unexpected("no probe has been written for this admission policy"s);
   }
 
   const api::SovereignRegion& region_;
@@ -480,7 +480,8 @@ Probes ProbesOf(const api::SovereignRegion& region, const std::vector<Rule>& rul
   };
   for (const Rule& rule : rules) {
     if (rule.audit_only) {
-      all.missing.push_back({rule.id, rule.gate, "the audit tells of it, and no request is refused by it", true});
+      all.missing.push_back(
+          {rule.id, rule.gate, "the rule denies no request: only the audit of existing objects reports it", true});
       continue;
     }
     gates.insert(rule.gate);

@@ -167,12 +167,12 @@ void AddProxyRules(const api::SovereignRegion& region, Table& table) {
     table.push_back(RuleOver(kDestinations, stays,
                              {.id = "RP-521",
                               .gate = Gate::kAddons,
-                              .wrong = {"is a destination that is no Service of the cluster",
-                                        "est une destination qui n'est pas un Service de la grappe"},
-                              .fix = {"name a Service: <name>, or <name>.<namespace>.svc.cluster.local; or have the "
-                                      "host listed in spec.network.hosts",
-                                      "désignez un Service : <nom>, ou <nom>.<espace>.svc.cluster.local ; ou faites "
-                                      "nommer l'hôte dans spec.network.hosts"}}));
+                              .wrong = {"is a destination that is not a Service of the cluster",
+                                        "est une destination qui n'est pas un Service du cluster"},
+                              .fix = {"use a Service: <name>, or <name>.<namespace>.svc.cluster.local; or ask the "
+                                      "region's admins to add the host to spec.network.hosts",
+                                      "utilisez un Service : <nom>, ou <nom>.<espace>.svc.cluster.local ; ou demandez "
+                                      "aux administrateurs de la région d'ajouter l'hôte à spec.network.hosts"}}));
   }
   if (!network.hosts) return;
   // A path, or a scheme alone, keeps the host that the client asked for.
@@ -180,14 +180,15 @@ void AddProxyRules(const api::SovereignRegion& region, Table& table) {
     return Matches(to, R"(^/([^/\\$].*)?$|^https?:$)") || IsListedHost(to, hosts);
   };
   const auto add = [&](const char* id, Gate gate, std::span<const ProxyField> fields) {
-    table.push_back(RuleOver(fields, stays,
-                             {.id = id,
-                              .gate = gate,
-                              .wrong = {"redirects clients to a host that the region does not list",
-                                        "renvoie les clients à un hôte que la région ne nomme pas"},
-                              .fix = OneOf(hosts, "spec.network.hosts",
-                                           {"write the host out, up to its slash, as one of",
-                                            "écrivez l'hôte en entier, jusqu'à sa barre oblique, parmi"})}));
+    table.push_back(RuleOver(
+        fields, stays,
+        {.id = id,
+         .gate = gate,
+         .wrong = {"redirects clients to a host that the region does not list",
+                   "redirige les clients vers un hôte que la région ne liste pas"},
+         .fix = OneOf(hosts, "spec.network.hosts",
+                      {"use a literal host name, up to the first slash, from this list",
+                       "utilisez un nom d'hôte littéral, jusqu'à la première barre oblique, de cette liste"})}));
   };
   add("RP-532", Gate::kRoutes, kRedirectsOfRoutes);
   add("RP-533", Gate::kAddons, kRedirectsOfAddons);

@@ -29,8 +29,9 @@ std::string ListOfNames(const std::vector<std::string>& names) {
 
 Sentence OneOf(const std::vector<std::string>& names, std::string_view field, const Sentence& how) {
   if (names.empty())
-    return {fmt::format("the region lists none: have {} say which may be used", field),
-            fmt::format("la région n'en nomme pas : faites dire à {} ce qui peut être utilisé", field)};
+    return {fmt::format("the region allows none: ask its admins to add one to {}", field),
+            fmt::format("la région n'autorise aucune valeur : demandez à ses administrateurs d'en ajouter une à {}",
+                        field)};
   const std::string list = ListOfNames(names);
   return {fmt::format("{}: {}", how.en, list), fmt::format("{} : {}", how.fr, list)};
 }
@@ -39,8 +40,9 @@ Text Quoted(const Text& value) { return If(value == "", Literal("\"\""), value);
 
 Sentence AskOneOf(const std::vector<std::string>& identities) {
   if (identities.empty())
-    return {"list who may in spec.access.admins: without it only system:masters may",
-            "nommez qui le peut dans spec.access.admins : sans cela, seul system:masters le peut"};
+    return {
+        "add the user to spec.access.admins: while it is empty, only system:masters is allowed",
+        "ajoutez l'utilisateur à spec.access.admins : tant que cette liste est vide, seul system:masters est autorisé"};
   return {"ask one of: " + ListOfNames(identities), "demandez à : " + ListOfNames(identities)};
 }
 

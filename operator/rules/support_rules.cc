@@ -96,20 +96,20 @@ void AddApprovalRules(const api::RegionRules::Support& support, const SupportReq
        "approval's label and annotations cannot be changed",
        "seul un approbateur extérieur au support crée un compte de support, en son nom et pour quelqu'un d'autre, et "
        "l'étiquette et les annotations de l'approbation ne changent pas"},
-      {"have `kubectl rempart support approve` run by one of: " + approvers,
-       "faites lancer `kubectl rempart support approve` par : " + approvers}));
+      {"ask one of these approvers to run `kubectl rempart support approve`: " + approvers,
+       "demandez à l'un de ces approbateurs de lancer `kubectl rempart support approve` : " + approvers}));
 
   // Also checked for tokens: the account may have been created before its namespace joined the region.
   const Number longest = Integer(std::chrono::floor<std::chrono::seconds>(support.max_duration).count());
   const std::string duration = FormatDuration(support.max_duration);
-  table.push_back(
-      SupportRule("RP-708",
-                  Implies(asked.creates_account || asked.takes_token,
-                          asked.has_end && !(asked.end <= asked.now) && asked.end <= asked.now + longest),
-                  {fmt::format("support access must end in the future, and within {}", duration),
-                   fmt::format("l'accès du support doit finir dans le futur, et dans {} au plus", duration)},
-                  {"create a SupportAccess with such an end; its account is named rempart-support-END-ID",
-                   "créez un SupportAccess avec une telle fin ; son compte se nomme rempart-support-END-ID"}));
+  table.push_back(SupportRule(
+      "RP-708",
+      Implies(asked.creates_account || asked.takes_token,
+              asked.has_end && !(asked.end <= asked.now) && asked.end <= asked.now + longest),
+      {fmt::format("support access must end in the future, and within {}", duration),
+       fmt::format("l'accès du support doit finir dans le futur, et dans {} au plus", duration)},
+      {"create a SupportAccess that ends within that time; its account is named rempart-support-END-ID",
+       "créez un SupportAccess qui se termine dans ce délai ; son compte se nomme rempart-support-END-ID"}));
 }
 
 void AddTokenRules(const api::RegionRules::Support& support, const SupportRequest& asked, Table& table) {
@@ -136,7 +136,7 @@ void AddTokenRules(const api::RegionRules::Support& support, const SupportReques
   table.push_back(SupportRule(
       "RP-712", !IsSupportName(Object()["spec"]["serviceAccountName"].AsText()),
       {"a pod cannot run as a support account", "un pod ne peut pas utiliser un compte de support"},
-      {"set another spec.serviceAccountName", "donnez un autre spec.serviceAccountName"}, Gate::kSupportPods));
+      {"set another spec.serviceAccountName", "indiquez un autre spec.serviceAccountName"}, Gate::kSupportPods));
 }
 
 }  // namespace

@@ -206,8 +206,7 @@ std::string MessageOfAll(const Rules& rules, const api::SovereignRegion& region)
     each.append(each.empty() ? "" : " + ").append(WhereBroken(*rule, region.rules.language));
   const bool enforces = region.rules.enforcement == api::RegionRules::Enforcement::kEnforce;
   const bool french = region.rules.language == api::RegionRules::Language::kFrench;
-  const std::string unquotable =
-      french ? "(non cité : des caractères de contrôle)" : "(not quoted: control characters)";
+  const std::string unquotable = french ? "(non affiché : caractères de contrôle)" : "(not shown: control characters)";
   const int longest = enforces ? kLongestRefusal : kLongestWarning;
   const auto cut = [](std::string_view text, int all) {
     return fmt::format("{0}.size() <= {1} / all.size() ? {0} : {0}.substring(0, {1} / all.size()) + \"…\"", text, all);
@@ -228,10 +227,13 @@ std::string Fallback(const Rules& rules, const api::SovereignRegion& region) {
   const std::string& name = region.meta.key.name;
   return region.rules.language == api::RegionRules::Language::kFrench
              ? fmt::format(
-                   "refusé par la région {} pour ce qui ne peut être lu, ou cité : kubectl rempart check le nomme",
+                   "refusé par la région {}, à cause d'une valeur impossible à lire ou à afficher : lancez kubectl "
+                   "rempart check pour les détails",
                    name)
-             : fmt::format("refused by region {} for what cannot be read, or quoted: kubectl rempart check names it",
-                           name);
+             : fmt::format(
+                   "denied by region {}, because of a value that cannot be read or shown: run kubectl rempart check "
+                   "for details",
+                   name);
 }
 
 Json Validation(const std::string& expression, const std::string& message, const std::string& message_expression) {

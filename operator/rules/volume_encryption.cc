@@ -84,7 +84,7 @@ Rule EncryptedClassRule(const api::RegionRules::Storage& storage) {
           .holds = !In(Object()["metadata"]["name"].AsText(), Literal(storage.classes)) || encrypts,
           .shown = shown,
           .wrong = {"is not known to encrypt the volumes of this class",
-                    "n'est pas connu pour chiffrer les volumes de cette classe"},
+                    "ne garantit pas le chiffrement des volumes de cette classe"},
           .fix = {"set the driver's encryption parameter, or declare how it encrypts in spec.storage.encryptingDrivers",
                   "ajoutez le paramètre de chiffrement du pilote, ou déclarez comment il chiffre dans "
                   "spec.storage.encryptingDrivers"},
@@ -143,7 +143,7 @@ Rule EncryptedVolumeRule(const Bool& in_region, const VolumeEvidence& volume) {
       .texts = false,
       .holds = !in_region || volume.encrypted || volume.follows_class || no_new_use,
       .shown = volume.shown,
-      .wrong = {"is not known to be encrypted", "n'est pas connu pour être chiffré"},
+      .wrong = {"is not known to be encrypted", "n'a pas de chiffrement avéré"},
       .fix = {fmt::format(
                   "delete it if unused, replace it from a class that encrypts, or, if its driver records no encryption "
                   "attribute, check the disk and annotate the volume with {}=true",

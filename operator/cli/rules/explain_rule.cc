@@ -128,11 +128,11 @@ Result<std::string> ExplainRule(std::string_view id, const RulesOfWhom& whom, bo
     const auto its = RulesOf(region, whom.places);
     const rules::Rule* rule = Find(its, general->id);
     if (rule == nullptr) {
-      text += Line(
-          "region",
-          region.meta.key.name + (general->id == "RP-531" ? " asks for this while it shares load balancing with others"
-                                                          : " does not ask for this"),
-          page);
+      text += Line("region",
+                   region.meta.key.name + (general->id == "RP-531"
+                                               ? " applies this rule only while it shares load balancing with others"
+                                               : " does not apply this rule"),
+                   page);
       continue;
     }
     asked = true;
@@ -141,7 +141,7 @@ Result<std::string> ExplainRule(std::string_view id, const RulesOfWhom& whom, bo
   if (!asked) text += Explain(*general, any, page);
   std::string fields;
   for (const auto& subject : general->subjects) fields += (fields.empty() ? "" : ", ") + subject.ToString();
-  text += Line("asked of", fmt::format("{} ({})", ResourcesOf(*general), AskedBy(*general)), page);
+  text += Line("resources", fmt::format("{} ({})", ResourcesOf(*general), AskedBy(*general)), page);
   text += Line("fields", fields.empty() ? general->needs_request ? "(the request)" : "(all)" : fields, page);
   if (cel) text += Indented("expression", rules::ToCel(general->holds));
   return text;

@@ -18,7 +18,7 @@ CommandResult AsFiles(const std::vector<api::SovereignRegion>& regions, const Re
   auto made = StaticPoliciesOf(regions, places, nodes, context);
   result.output = std::move(made.manifests);
   if (result.output.empty()) result.error = "there is no region with a policy: nothing was printed\n";
-  for (const std::string& why : made.left_out) result.error += "left out: " + why + "\n";
+  for (const std::string& why : made.left_out) result.error += "skipped: " + why + "\n";
   return result;
 }
 
@@ -39,11 +39,10 @@ CLI::App* AddPoliciesCommand(CLI::App& app, PoliciesArguments& arguments) {
 
 CommandResult Policies(const PoliciesArguments& arguments, const PoliciesDeps& deps) {
   if (arguments.as_files && arguments.operator_user.empty()) {
-    return Unusable(
-        std::string("--static wants --operator USER: under another name the policies would refuse the operator itself, "
-                    "and the API cannot take them away. It is system:serviceaccount:NAMESPACE:NAME of its Deployment, "
-                    "as the chart has it ") +
-        kUsualOperator);
+    return Unusable(std::string("--static needs --operator USER: with a wrong name the policies would deny the "
+                                "operator itself, and they cannot be removed through the API. Use "
+                                "system:serviceaccount:NAMESPACE:NAME of its Deployment; the chart's default is ") +
+                    kUsualOperator);
   }
   const auto regions = deps.regions();
   if (!regions) return Unusable(regions.error().message);
@@ -61,11 +60,11 @@ CommandResult Policies(const PoliciesArguments& arguments, const PoliciesDeps& d
   if (!mutates) return Unusable(mutates.error().message);
   const Json list = ListPolicies(*regions, *nodes, places, context, *mutates, deps.governed);
   CommandResult result{(arguments.format == "yaml" ? manifest::YamlBlock(list) : list.dump(2)) + "\n", "", 0};
-  for (const std::string& unknown : UnknownPlaces(*regions, places)) result.error += "left out: " + unknown + "\n";
+  for (const std::string& unknown : UnknownPlaces(*regions, places)) result.error += "skipped: " + unknown + "\n";
   for (const api::SovereignRegion& region : *regions) {
     if (!nodes->contains(region.meta.key.name))
-      result.error += "left out: perimeterparameters " + region.meta.key.name +
-                      ": the cluster has none that may be read, and which nodes qualify is told by it alone\n";
+      result.error += "skipped: perimeterparameters " + region.meta.key.name +
+                      ": it is missing or you may not read it, and only it lists the qualified nodes\n";
   }
   return result;
 }

@@ -42,11 +42,12 @@ std::vector<std::string> UnknownPlaces(const std::vector<api::SovereignRegion>& 
   std::vector<std::string> unknown;
   for (const auto& region : regions) {
     if (region.profile.empty() || places.contains(region.meta.key.name) || !region.rules.storage) continue;
-    unknown.push_back(fmt::format("region {}: HostingProfile {} is not at hand, or cannot be used: {}",
-                                  Printable(region.meta.key.name, 100), Printable(region.profile, 100),
-                                  region.locations.empty()
-                                      ? "topologies of storage are not asked for (RP-403, RP-404)"
-                                      : "topologies of storage go by spec.hosting.locations alone (RP-403, RP-404)"));
+    unknown.push_back(
+        fmt::format("region {}: HostingProfile {} is missing or cannot be used: {}",
+                    Printable(region.meta.key.name, 100), Printable(region.profile, 100),
+                    region.locations.empty()
+                        ? "storage topologies are not checked (RP-403, RP-404)"
+                        : "storage topologies are checked only against spec.hosting.locations (RP-403, RP-404)"));
   }
   return unknown;
 }

@@ -65,8 +65,8 @@ const Json& ProfileSchema() {
 std::string UnknownField::Why() const {
   const auto dot = path.rfind('.');
   const auto near = Nearest(path.substr(dot == path.npos ? 0 : dot + 1), known);
-  return Printable(path, kShownOfField) + " is no field of it: " +
-         (near ? "did you mean " + *near + "?" : fmt::format("there are {}", fmt::join(known, ", ")));
+  return Printable(path, kShownOfField) + " is not a known field: " +
+         (near ? "did you mean " + *near + "?" : fmt::format("use one of {}", fmt::join(known, ", ")));
 }
 
 std::optional<UnknownField> FindUnknownField(const Json& object, const Json& schema) {

@@ -15,21 +15,31 @@ struct Example {
 
 // Placeholders such as {region} are replaced by the region's values.
 constexpr Example kExamples[] = {
-    {"RP-101", "spec:\n  nodeSelector: {topology.kubernetes.io/zone: \"{zone}\"}   # where spec.nodeName was"},
+    {"RP-101",
+     "spec:\n"
+     "  nodeSelector: {topology.kubernetes.io/zone: \"{zone}\"}   # instead of spec.nodeName"},
     {"RP-102",
-     "apiVersion: v1\nkind: Binding\ntarget: {kind: Node, name: NODE}   # of: kubectl get nodes -l "
+     "apiVersion: v1\n"
+     "kind: Binding\n"
+     "target: {kind: Node, name: NODE}   # one of: kubectl get nodes -l "
      "rempart.node-restriction.kubernetes.io/region={region}"},
     {"RP-103", "spec:\n  nodeSelector: {rempart.node-restriction.kubernetes.io/region: \"{region}\"}"},
     {"RP-104",
-     "spec:\n  tolerations:\n  - {key: example.org/gpu, operator: Exists}   # the key that is meant, not all"},
-    {"RP-105", "kubectl apply -f MANIFEST   # and take it out of the node's /etc/kubernetes/manifests"},
+     "spec:\n"
+     "  tolerations:\n"
+     "  - {key: example.org/gpu, operator: Exists}   # a specific key, not all taints"},
+    {"RP-105", "kubectl apply -f MANIFEST   # and remove it from the node's /etc/kubernetes/manifests"},
     {"RP-201", "kubectl rempart explain node NODE   # says why the node is in no region"},
     {"RP-202", "kubectl label node NODE topology.kubernetes.io/zone=ZONE --overwrite   # by one of: {nodeIdentity}"},
-    {"RP-301", "spec:\n  containers:\n  - image: {registry}/library/nginx@{digest}   # where docker.io/nginx:1.27 was"},
+    {"RP-301",
+     "spec:\n"
+     "  containers:\n"
+     "  - image: {registry}/library/nginx@{digest}   # instead of docker.io/nginx:1.27"},
     {"RP-302", "spec:\n  containers:\n  - image: {registry}/library/nginx:1.27@{digest}"},
     {"RP-303",
-     "spec:\n  containers:\n  - image: {registry}/web@{released}   # a digest that kubectl rempart release "
-     "list has"},
+     "spec:\n"
+     "  containers:\n"
+     "  - image: {registry}/web@{released}   # a digest from kubectl rempart release list"},
     {"RP-304", "kubectl rempart release list   # which waves each release has reached"},
     {"RP-401", "spec:\n  storageClassName: {class}"},
     {"RP-402", "metadata: {name: {class}}\nprovisioner: {provisioner}"},
@@ -43,7 +53,10 @@ constexpr Example kExamples[] = {
      "metadata:\n  annotations: {}   # without pv.kubernetes.io/bind-completed\nspec:\n  storageClassName: "
      "{class}"},
     {"RP-406", "spec:\n  storageClassName: {class}\n  csi: {driver: {provisioner}, volumeHandle: HANDLE}"},
-    {"RP-407", "spec:\n  volumes:\n  - {name: data, persistentVolumeClaim: {claimName: data}}   # where nfs was"},
+    {"RP-407",
+     "spec:\n"
+     "  volumes:\n"
+     "  - {name: data, persistentVolumeClaim: {claimName: data}}   # instead of nfs"},
     {"RP-408", "spec:\n  volumeSnapshotClassName: {snapshotClass}"},
     {"RP-411",
      "metadata: {name: {class}}\nprovisioner: csi.scaleway.com\nparameters: {encrypted: \"true\"}   # the denial names "
@@ -54,10 +67,18 @@ constexpr Example kExamples[] = {
     {"RP-413", "kubectl annotate pv VOLUME rempart.dev/encryption-verified=true   # after you checked the disk"},
     {"RP-414",
      "spec:\n  volumes:\n  - {name: data, persistentVolumeClaim: {claimName: data}}   # instead of csi or hostPath"},
-    {"RP-501", "spec:\n  selector: {app: database}   # where type: ExternalName was\n  ports: [{port: 5432}]"},
-    {"RP-502", "spec:\n  type: LoadBalancer   # where externalIPs was\n  loadBalancerClass: {balancer}"},
+    {"RP-501",
+     "spec:\n"
+     "  selector: {app: database}   # instead of type: ExternalName\n"
+     "  ports: [{port: 5432}]"},
+    {"RP-502",
+     "spec:\n"
+     "  type: LoadBalancer   # instead of externalIPs\n"
+     "  loadBalancerClass: {balancer}"},
     {"RP-503", "spec:\n  type: LoadBalancer\n  loadBalancerClass: {balancer}"},
-    {"RP-504", "metadata:\n  annotations: {}   # the class says how the balancer is made"},
+    {"RP-504",
+     "metadata:\n"
+     "  annotations: {}   # the class configures the load balancer"},
     {"RP-505", "endpoints:\n- addresses: [ADDRESS]   # within {range}"},
     {"RP-506", "subsets:\n- addresses: [{ip: ADDRESS}]   # within {range}"},
     {"RP-507", "spec:   # of the SovereignRegion\n  network:\n    egress: [{cidr: 10.0.0.0/8}]"},
@@ -66,12 +87,19 @@ constexpr Example kExamples[] = {
     {"RP-510", "spec:\n  ingressClassName: {ingressClass}"},
     {"RP-511", "spec:\n  gatewayClassName: {gatewayClass}"},
     {"RP-512", "spec:\n  gatewayClassName: {gatewayClass}   # without infrastructure.parametersRef and addresses"},
-    {"RP-513", "metadata:\n  annotations: {}   # the gateway class says how the balancer is made"},
-    {"RP-514", "metadata:\n  annotations: {}   # without snippets, mirrors and authentication by others"},
+    {"RP-513",
+     "metadata:\n"
+     "  annotations: {}   # the gateway class configures the load balancer"},
+    {"RP-514",
+     "metadata:\n"
+     "  annotations: {}   # without snippets, mirrors and external authentication"},
     {"RP-515", "spec:\n  defaultBackend: {service: {name: web, port: {number: 80}}}"},
     {"RP-516", "spec:\n  rules:\n  - backendRefs: [{name: web, port: 80}]   # a Service"},
     {"RP-517", "metadata:\n  annotations: {}   # without k8s.v1.cni.cncf.io/networks"},
-    {"RP-518", "spec:\n  type: LoadBalancer\n  loadBalancerClass: {balancer}   # which gives an address by itself"},
+    {"RP-518",
+     "spec:\n"
+     "  type: LoadBalancer\n"
+     "  loadBalancerClass: {balancer}   # which assigns the address"},
     {"RP-519", "metadata:\n  annotations: {}   # without k8s.v1.cni.cncf.io/networks"},
     {"RP-520",
      "spec:\n  endpoints:\n  - {dnsName: shop.example, recordType: A, targets: [ADDRESS]}   # within {range}"},
@@ -116,7 +144,7 @@ std::string FirstOf(const std::optional<std::vector<std::string>>& names, std::s
 std::string AllOf(const std::vector<std::string>& names) {
   std::string all;
   for (const std::string& name : names) all += (all.empty() ? "" : ", ") + name;
-  return all.empty() ? "whom RBAC allows it" : all;
+  return all.empty() ? "any user that RBAC allows" : all;
 }
 
 std::map<std::string, std::string, std::less<>> ValuesOf(const api::SovereignRegion& region) {

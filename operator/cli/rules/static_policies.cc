@@ -59,9 +59,10 @@ StaticPolicies StaticPoliciesOf(const std::vector<api::SovereignRegion>& regions
   // Comments stand within the first document: a document of comments alone is one without a kind, and refused.
   if (!made.manifests.empty()) {
     std::string head =
-        "---\n# For a folder that staticManifestsDir of the plugin ValidatingAdmissionPolicy names (KEP-5793).\n"
-        "# They are asked before the operator's own: see docs/kubectl.md.\n";
-    for (const std::string& why : made.left_out) head += "# Not here: " + why + "\n";
+        "---\n"
+        "# Put this file in the staticManifestsDir of the ValidatingAdmissionPolicy plugin (KEP-5793).\n"
+        "# These policies are evaluated before the operator's own: see docs/kubectl.md.\n";
+    for (const std::string& why : made.left_out) head += "# Skipped: " + why + "\n";
     made.manifests.replace(0, std::string_view("---\n").size(), head);
   }
   return made;

@@ -308,11 +308,10 @@ TEST(Others, ARefusalOfAProviderSaysWhereItLeadsAndWhereItShould) {
         Judge(RulesOf(region, {}), language, ParametersOf(region, {}), {Gate::kStores, &store, nullptr, &by_admin});
     return found.size() == 1 ? found[0].message : "not one finding";
   };
-  EXPECT_THAT(
-      said(api::Language::kEnglish),
-      AllOf(HasSubstr("aws, vault https://vault.example/ is no provider of the region, or not at an address of it"),
-            HasSubstr("use one of spec.keys.providers: vault (https://vault.example), kubernetes "
-                      "(https://10.0.0.1, without authRef)")));
+  EXPECT_THAT(said(api::Language::kEnglish),
+              AllOf(HasSubstr("aws, vault https://vault.example/ is not an allowed provider, or its address does not"),
+                    HasSubstr("use one of spec.keys.providers: vault (https://vault.example), kubernetes "
+                              "(https://10.0.0.1, without authRef)")));
   EXPECT_THAT(said(api::Language::kFrench), HasSubstr("kubernetes (https://10.0.0.1, sans authRef)"));
 }
 
@@ -802,7 +801,7 @@ TEST(Judge, MessageSaysWhatWasFoundTheFixAndTheClause) {
                                     "registry.sas.example, registry.example:5000/team (SecNumCloud 3.2: 12.10.c)");
   region.rules.language = Language::kFrench;
   EXPECT_THAT(JudgeIn(region, {Gate::kPods, &pod})[0].message,
-              HasSubstr("vient d'un registre que la région n'admet pas ; "));
+              HasSubstr("provient d'un registre que la région n'autorise pas ; "));
 }
 
 // What is named is what is wrong, and the remedy is one for it.
@@ -818,46 +817,46 @@ TEST(Judge, MessagesAreTrueOfTheObject) {
   const std::tuple<G, const char*, const char*> rows[] = {
       {G::kNamespace,
        R"({"metadata":{"labels":{"pod-security.kubernetes.io/enforce":"restricted","pod-security.kubernetes.io/enforce-version":"v1.24"}}})",
-       "pod-security.kubernetes.io/enforce-version: v1.24 would let pods do more"},
+       "pod-security.kubernetes.io/enforce-version: v1.24 would weaken the region's"},
       {G::kNamespace, R"({"metadata":{"labels":{"pod-security.kubernetes.io/enforce":"privileged"}}})",
-       "pod-security.kubernetes.io/enforce: privileged would let pods do more"},
+       "pod-security.kubernetes.io/enforce: privileged would weaken the region's"},
       {G::kServices, R"({"spec":{"type":"ExternalName","externalName":"db.shared.svc.cluster.local"}})",
-       "ExternalName db.shared.svc.cluster.local hands clients on to another name"},
-      {G::kServices, R"({"spec":{"type":"LoadBalancer"}})", R"("" is no load balancer class of the region; set)"},
+       "ExternalName db.shared.svc.cluster.local sends clients to another DNS name"},
+      {G::kServices, R"({"spec":{"type":"LoadBalancer"}})", R"("" is not an allowed load balancer class; set)"},
       {G::kEndpoints, R"({"endpoints":[{"addresses":["10.1.1.1","192.0.2.1"]}]})", "192.0.2.1 is outside the region's"},
       {G::kEndpoints, R"({"subsets":[{"addresses":[{"ip":"10.1.1.1"},{"ip":"192.0.2.1"}]}]})",
        "192.0.2.1 is outside the region's"},
       {G::kIngresses,
        R"({"metadata":{"annotations":{"kubernetes.io/ingress.class":"alb"}},"spec":{"ingressClassName":"nginx-fr"}})",
-       "alb is no ingress class of the region"},
+       "alb is not an allowed ingress class"},
       {G::kRoutes, R"({"spec":{"rules":[{"backendRefs":[{"group":"net.gke.io","kind":"Service"}]}]}})",
-       "net.gke.io Service is a backend that is no Service of the core group"},
+       "net.gke.io Service is a backend that is not a core Kubernetes Service"},
       {G::kPolicies,
        R"({"apiVersion":"networking.k8s.io/v1","metadata":{"name":"x"},"spec":{"egress":[{"to":[{"ipBlock":{"cidr":"10.0.0.0/8"}},{"ipBlock":{"cidr":"0.0.0.0/0"}}]}]}})",
-       "0.0.0.0/0 opens more than the region declares"},
+       "0.0.0.0/0 allows more egress than the region declares"},
       {G::kPolicies, R"({"apiVersion":"networking.k8s.io/v1","metadata":{"name":"x"},"spec":{"egress":[{}]}})",
-       "(anywhere) opens more than the region declares"},
+       "(anywhere) allows more egress than the region declares"},
       {G::kClasses,
        R"({"metadata":{"name":"local-fr"},"provisioner":"csi.example","allowedTopologies":[{"matchLabelExpressions":[{"key":"topology.kubernetes.io/zone","values":["fr-par-1","fr-par-2"]}]}]})",
-       "fr-par-2 is a place outside the region"},
+       "fr-par-2 is a location outside the region"},
       {G::kVolumes,
        R"({"spec":{"storageClassName":"local-fr","local":{},"nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"topology.kubernetes.io/zone","operator":"NotIn","values":["fr-par-1"]}]}]}}}})",
-       "topology.kubernetes.io/zone NotIn fr-par-1 lets the volume be outside the region"},
+       "topology.kubernetes.io/zone NotIn fr-par-1 allows the volume to be outside the region"},
       {G::kVolumes, R"({"spec":{"storageClassName":"local-fr","nfs":{"server":"192.0.2.1"}}})",
-       "nfs is no provisioner of the region"},
+       "nfs is not an allowed provisioner"},
   };
   for (const auto& [gate, object, expected] : rows) EXPECT_THAT(said(gate, object), HasSubstr(expected));
 
   Json pod = test::Pod();
   pod["spec"]["containers"][0]["image"] = "registry.sas.example/a@sha512:" + std::string(128, 'a');
-  EXPECT_THAT(JudgeIn(test::Region(), {Gate::kPods, &pod})[0].message, HasSubstr("has no sha256 digest"));
+  EXPECT_THAT(JudgeIn(test::Region(), {Gate::kPods, &pod})[0].message, HasSubstr("is not pinned by digest"));
 
   auto region = test::Region();
   region.rules.network->load_balancer_classes.clear();
   Json service = test::Service();
   service["spec"]["type"] = "LoadBalancer";
   EXPECT_THAT(JudgeIn(region, {Gate::kServices, &service})[0].message,
-              HasSubstr("the region lists none: have spec.network.loadBalancerClasses say which may be used"));
+              HasSubstr("the region allows none: ask its admins to add one to spec.network.loadBalancerClasses"));
 
   // A remedy that lists hundreds would be cut.
   for (int i = 0; i < 90; ++i) region.rules.images->registries.push_back("registry-" + std::to_string(i) + ".example");

@@ -87,8 +87,8 @@ TEST(EvaluatePodSecurity, SaysItInTheRegionsLanguage) {
   const auto french = EvaluatePodSecurity(PodSecurity::kBaseline, api::RegionRules::Language::kFrench, pod);
   ASSERT_EQ(english.size(), 1U);
   EXPECT_EQ(english[0].rule, "RP-706");
-  EXPECT_THAT(english[0].message, HasSubstr("true is against Pod Security's level baseline"));
-  EXPECT_THAT(french[0].message, HasSubstr("est contraire au niveau baseline de Pod Security"));
+  EXPECT_THAT(english[0].message, HasSubstr("true violates the Pod Security level baseline"));
+  EXPECT_THAT(french[0].message, HasSubstr("enfreint le niveau Pod Security baseline"));
 }
 
 TEST(EvaluatePodSecurity, BothRulesCiteTenantIsolation) {

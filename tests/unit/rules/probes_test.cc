@@ -340,11 +340,10 @@ TEST_F(Answers, OfRequestsForAPodThatIsNotThere) {
   EXPECT_EQ(Hear(exec_, missing), Told::kOpen);
   EXPECT_EQ(Hear(ProbeOf("", Gate::kBindings), missing), Told::kHolds);
   EXPECT_EQ(Hear(exec_, Refused(ErrorKind::kNotFound, "namespaces \"acme\" not found")), Told::kNothing);
-  EXPECT_EQ(
-      Hear(exec_, Refused(ErrorKind::kDenied,
-                          "ValidatingAdmissionPolicy 'france.access.rempart.dev' with binding "
-                          "'france.access.rempart.dev' denied request: RP-703: only those whom the region lists")),
-      Told::kHolds);
+  EXPECT_EQ(Hear(exec_, Refused(ErrorKind::kDenied,
+                                "ValidatingAdmissionPolicy 'france.access.rempart.dev' with binding "
+                                "'france.access.rempart.dev' denied request: RP-703: only users in spec.access.exec")),
+            Told::kHolds);
 }
 
 TEST_F(Answers, OfAGateThatWarnsOrWatches) {

@@ -124,7 +124,8 @@ TEST(Validations, AConstantMessageIsNoExpression) {
   EXPECT_THAT(Text(access, "message"), StartsWith("RP-703: "));
   const Json pods = Validation(At(Gate::kPods, region));
   EXPECT_EQ(Text(pods, "message"),
-            "refused by region france for what cannot be read, or quoted: kubectl rempart check names it");
+            "denied by region france, because of a value that cannot be read or shown: run kubectl rempart check for "
+            "details");
   region.rules.language = api::RegionRules::Language::kFrench;
   EXPECT_THAT(Text(Validation(At(Gate::kPods, region)), "message"), StartsWith("refusé par la région france"));
 }

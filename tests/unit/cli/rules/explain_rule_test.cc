@@ -28,7 +28,7 @@ TEST(ExplainRule, SaysWhyAndWhatToWriteInstead) {
   for (const char* part :
        {"RP-301\n", "pods, pods/ephemeralcontainers (CREATE, UPDATE)", "spec.containers[*].image",
         "spec.volumes[*].image.reference", "does not allow; use one of: <registry> (SecNumCloud 3.2: 12.10.c)",
-        "n'admet pas ; utilisez", "image: <registry>/library/nginx@sha256:"})
+        "n'autorise pas ; utilisez", "image: <registry>/library/nginx@sha256:"})
     EXPECT_THAT(*text, HasSubstr(part));
   EXPECT_THAT(*text, Not(HasSubstr("params.")));
   EXPECT_THAT(*ExplainRule("RP-301", {}, true, {}), HasSubstr("params.?spec.?registries"));
@@ -42,7 +42,7 @@ TEST(ExplainRule, ByTheRegionsOwnValues) {
   EXPECT_THAT(*text, Not(HasSubstr("<registry>")));
   const auto other = ExplainRule("RP-401", France(), false, {});
   ASSERT_TRUE(other);
-  EXPECT_THAT(*other, HasSubstr("france does not ask for this"));
+  EXPECT_THAT(*other, HasSubstr("france does not apply this rule"));
 }
 
 TEST(ExplainRule, NamesThoseThatThereAre) {
@@ -55,7 +55,7 @@ TEST(ExplainRule, NamesThoseThatThereAre) {
 
 TEST(ListRules, HasWhatARegionAsksForAlone) {
   const std::string all = ListRules({}, {});
-  EXPECT_THAT(all, HasSubstr("RP-401  persistentvolumeclaims: is no storage class of the region; use one of: <class>"));
+  EXPECT_THAT(all, HasSubstr("RP-401  persistentvolumeclaims: is not an allowed storage class; use one of: <class>"));
   const std::string own = ListRules(France(), {});
   EXPECT_THAT(own, HasSubstr("Region france\n"));
   EXPECT_THAT(own, HasSubstr("use one of: registry.sas.example"));

@@ -45,7 +45,7 @@ TEST_F(PoliciesCommand, PrintsTheNodesThatTheClusterHas) {
   ASSERT_EQ(parameters.size(), 1U) << "applied without nodes, they would let nothing be bound";
   EXPECT_EQ(parameters[0]["metadata"]["name"], "france");
   EXPECT_EQ(parameters[0]["spec"]["nodes"], Json({{"node-a", true}}));
-  EXPECT_THAT(result.error, HasSubstr("left out: perimeterparameters germany"));
+  EXPECT_THAT(result.error, HasSubstr("skipped: perimeterparameters germany"));
   EXPECT_THAT(result.output, HasSubstr("germany.pods.rempart.dev"));
 }
 
@@ -63,7 +63,7 @@ TEST_F(PoliciesCommand, StaticOnesForAnOperatorThatIsNamed) {
   const auto refused = Policies(arguments_, deps_);
   EXPECT_EQ(refused.exit_code, 2);
   EXPECT_EQ(refused.output, "");
-  EXPECT_THAT(refused.error, HasSubstr("--static wants --operator USER"));
+  EXPECT_THAT(refused.error, HasSubstr("--static needs --operator USER"));
   arguments_.operator_user = "system:serviceaccount:elsewhere:rempart-2";
   const auto made = Policies(arguments_, deps_);
   EXPECT_EQ(made.exit_code, 0);
@@ -85,7 +85,7 @@ TEST_F(PoliciesCommand, NamesThePlacesOfTheRegionsProfile) {
     arguments_.as_files = as_files;
     profiles_.clear();
     const auto without = Policies(arguments_, deps_);
-    EXPECT_THAT(without.error, HasSubstr("left out: region france: HostingProfile cloud is not at hand"));
+    EXPECT_THAT(without.error, HasSubstr("skipped: region france: HostingProfile cloud is missing"));
     EXPECT_THAT(without.output, Not(HasSubstr("RP-403: ")));
     profiles_.resize(1);
     profiles_[0].meta.key.name = "cloud";

@@ -64,12 +64,12 @@ TEST(RegionSchema, AFieldThatAFileHasByMistakeIsRefused) {
   ASSERT_TRUE(ReadRegion(kSpec, "r.yaml"));
   const std::pair<const char*, const char*> kCases[] = {
       {"  imges: {registries: [a.example]}\n",
-       "r.yaml:8: SovereignRegion: spec.imges is no field of it: did you mean images?"},
-      {"  acess: {admins: [user:x]}\n", "spec.acess is no field of it: did you mean access?"},
+       "r.yaml:8: SovereignRegion: spec.imges is not a known field: did you mean images?"},
+      {"  acess: {admins: [user:x]}\n", "spec.acess is not a known field: did you mean access?"},
       {"  network:\n    egress:\n    - cidr: 10.0.0.0/8\n      port: 443\n",
-       "r.yaml:11: SovereignRegion: spec.network.egress[0].port is no field of it: did you mean ports?"},
-      {"  keys: {whatever: 1}\n", "there are allowedKeys, allowedStores, externalStores, providers"},
-      {"spce: {}\n", "r.yaml:8: SovereignRegion: spce is no field of it: did you mean spec?"}};
+       "r.yaml:11: SovereignRegion: spec.network.egress[0].port is not a known field: did you mean ports?"},
+      {"  keys: {whatever: 1}\n", "use one of allowedKeys, allowedStores, externalStores, providers"},
+      {"spce: {}\n", "r.yaml:8: SovereignRegion: spce is not a known field: did you mean spec?"}};
   for (const auto& [more, says] : kCases) {
     const auto region = ReadRegion(std::string(kSpec) + more, "r.yaml");
     ASSERT_FALSE(region) << more;

@@ -195,7 +195,7 @@ TEST(RuleTexts, OfTheRegionThatIsJudgedBy) {
   };
   const auto own = RuleTexts({france});
   EXPECT_THAT(text_of(own, "RP-301").help, HasSubstr("registry.sas.example"));
-  EXPECT_THAT(text_of(own, "RP-301").whole, HasSubstr("n'admet pas ; utilisez"));
+  EXPECT_THAT(text_of(own, "RP-301").whole, HasSubstr("n'autorise pas ; utilisez"));
   EXPECT_THAT(text_of(own, "RP-101").summary, HasSubstr("région france"));
   EXPECT_EQ(text_of(own, "RP-401").id, "") << "nothing is asked of storage";
   for (const RuleText& text : own)

@@ -67,9 +67,9 @@ TEST(StaticPolicies, HaveTheSpecsListsInThem) {
   EXPECT_THAT(made.manifests, HasSubstr(R"(in [\"sha256:aaaa)"));
   EXPECT_THAT(made.manifests, HasSubstr("RP-103"));
   ASSERT_EQ(made.left_out.size(), 2U);
-  EXPECT_THAT(made.left_out[0], HasSubstr("region france: RP-101: which nodes are qualified"));
+  EXPECT_THAT(made.left_out[0], HasSubstr("region france: RP-101: the list of qualified nodes"));
   EXPECT_THAT(made.left_out[1], HasSubstr("RP-102"));
-  EXPECT_THAT(made.manifests, HasSubstr("# Not here: region france: RP-101"));
+  EXPECT_THAT(made.manifests, HasSubstr("# Skipped: region france: RP-101"));
 }
 
 TEST(StaticPolicies, LeaveOutAListThatIsTooLong) {

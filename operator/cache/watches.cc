@@ -86,13 +86,11 @@ struct Watches::Impl {
     const std::string name = NameOf(watched.resource);
     if (watched.options.optional)
       return log::Warn(
-          "a custom resource definition is not installed, and what needs it is off: apply crds/; trying again every 5 "
-          "s",
+          "a CRD is not installed, so the features that need it are disabled: apply crds/; trying again every 5 s",
           {{"resource", name}});
     const bool ours = watched.resource.group == api::kGroup;
     if (ours && logged_missing.exchange(true)) return;  // log once for all our CRDs
-    log::Error(ours ? "the custom resource definitions are not installed: apply crds/ or install the chart; trying "
-                      "again every 5 s"
+    log::Error(ours ? "the CRDs are not installed: apply crds/ or install the chart; trying again every 5 s"
                     : "the API server does not serve a resource that is needed; trying again every 5 s",
                {{"resource", name}});
   }

@@ -31,9 +31,9 @@ Result<Json> ReadChildSpec(const api::TenantWorkload& workload) {
   if (!spec->is_object()) return Refused(field, "is not an object");
   // What the schema does not let in would contradict what is said elsewhere.
   if (spec->contains("template"))
-    return Refused(field + ".template", "the pod template is spec.template, for every kind: take this one out");
+    return Refused(field + ".template", "the pod template is spec.template, for every kind: remove this field");
   if (spec->contains("replicas"))
-    return Refused(field + ".replicas", "the number of replicas is spec.replicas: take this one out");
+    return Refused(field + ".replicas", "the number of replicas is spec.replicas: remove this field");
   return spec;
 }
 
@@ -51,7 +51,7 @@ Result<Json> TakeMetadata(Json& spec, std::string_view child_field) {
     if (!members->is_object()) return Refused(fmt::format("{}.{}", field, name), "is not an object");
     for (const auto& [key, value] : members->items()) {
       if (key.starts_with(api::kOurPrefix) || key == api::kManagedByLabel)
-        return Refused(fmt::format("{}.{}[{}]", field, name, key), "is set by Rempart: take it out");
+        return Refused(fmt::format("{}.{}[{}]", field, name, key), "is set by Rempart: remove it");
       if (!value.is_string())
         return Refused(fmt::format("{}.{}[{}]", field, name, key), "is not a string: put the value in quotes");
       taken[name][key] = value;
@@ -78,7 +78,7 @@ Result<std::string> JobTemplate(const Json* job_template, std::string_view pod_t
   if (spec && !spec->is_object()) return Refused(fmt::format("{}.spec", kField), "is not an object");
   if (spec && spec->contains("template"))
     return Refused(fmt::format("{}.spec.template", kField),
-                   "the pod template is spec.template, for every kind: take this one out");
+                   "the pod template is spec.template, for every kind: remove this field");
   const std::string job_spec = WithMember("template", pod_template, spec ? *spec : Json::object());
   Json others = job_template ? *job_template : Json::object();
   others.erase("spec");

@@ -102,9 +102,9 @@ std::string DescribeSmallClaims(const std::string& ns, const std::vector<SmallCl
   for (const SmallClaim& claim : claims)
     if (claim.wanted == first.wanted && names.size() < kMaxBytes) names += (names.empty() ? "" : " ") + claim.name;
   if (!IsPlainWord(first.wanted)) return {};
-  return api::Say(language, "volume claim {} has {}, and not the {} that are declared: enlarge it ({})",
-                  "le volume {} a {}, et non les {} déclarés : agrandissez-le ({})", first.name, first.has,
-                  first.wanted, EnlargeCommand(ns, names, first.wanted));
+  return api::Say(language, "volume claim {} has {} instead of the declared {}: expand it ({})",
+                  "le PVC {} a {} au lieu des {} déclarés : agrandissez-le ({})", first.name, first.has, first.wanted,
+                  EnlargeCommand(ns, names, first.wanted));
 }
 
 }  // namespace rempart::workload

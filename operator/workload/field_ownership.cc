@@ -178,7 +178,7 @@ std::string DescribeRevertedFields(const Json& before, const Json& after, api::L
   for (const auto& path : Comparison().Run(Declarable(before), Declarable(after))) {
     const std::string who = SetBy(before, path);
     text += (text.empty() ? "" : ", ") + CleanText(TextOf(path), 200);
-    if (!who.empty()) text += api::Say(language, " (set by {})", " (posé par {})", who);
+    if (!who.empty()) text += api::Say(language, " (set by {})", " (défini par {})", who);
   }
   return text;
 }

@@ -53,18 +53,16 @@ std::string SilentNode(const WorkloadObservation& observed) {
   });
   if (found == observed.pods.end()) return {};
   const api::Pod& pod = *found->pod;
-  return Say(
-      observed.language(),
-      "{0} should have ended, but its node {1} does not answer, and it may still run there: once that machine is "
-      "off for certain, say so (kubectl taint nodes {1} node.kubernetes.io/out-of-service=nodeshutdown:NoExecute "
-      "--overwrite), and all its pods are replaced; once they are, take the taint off (kubectl taint nodes {1} "
-      "node.kubernetes.io/out-of-service-)",
-      "{0} devrait avoir pris fin, mais son nœud {1} ne répond pas, et il y tourne peut-être encore : une fois la "
-      "machine éteinte à coup sûr, dites-le (kubectl taint nodes {1} "
-      "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute --overwrite), et tous ses pods seront remplacés ; "
-      "ensuite, ôtez "
-      "la marque (kubectl taint nodes {1} node.kubernetes.io/out-of-service-)",
-      pod.meta.key.name, pod.node);
+  return Say(observed.language(),
+             "{0} should have terminated, but its node {1} is unreachable, and it may still run there: once you are "
+             "sure that the machine is off, taint the node (kubectl taint nodes {1} "
+             "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute --overwrite), and all its pods are replaced; "
+             "then remove the taint (kubectl taint nodes {1} node.kubernetes.io/out-of-service-)",
+             "{0} devrait être arrêté, mais son nœud {1} est injoignable, et il y tourne peut-être encore : une fois "
+             "certain que la machine est éteinte, ajoutez le taint (kubectl taint nodes {1} "
+             "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute --overwrite), et tous ses pods seront remplacés "
+             "; ensuite, retirez le taint (kubectl taint nodes {1} node.kubernetes.io/out-of-service-)",
+             pod.meta.key.name, pod.node);
 }
 
 Verdict PodsOutside(const WorkloadObservation& observed, const std::vector<const api::Pod*>& outside) {
@@ -80,7 +78,7 @@ Verdict PodsOutside(const WorkloadObservation& observed, const std::vector<const
               observed.region_name, Listed(named, language, 5),
               !silent.empty() ? silent
               : stay ? Say(language, "the region's onLoss.action is Cordon, so they stay until they are deleted",
-                           "onLoss.action de la région est Cordon : rien n'est fait avant une suppression")
+                           "onLoss.action de la région est Cordon : ils restent jusqu'à leur suppression")
               : std::ranges::all_of(outside, Unheld)
                   ? Say(language, "they carry neither the region's node selector nor its label: delete them",
                         "ni sélecteur de nœud ni étiquette de la région : à supprimer")
@@ -104,14 +102,13 @@ std::string PlacedAnew(const WorkloadObservation& observed, const api::Child* ch
   const bool rolls = workload.kind == Kind::kDeployment && !child->paused &&
                      MemberText(FindNonNull(ChildSpecOf(workload), "strategy"), "type") != "Recreate";
   if (!rolls)
-    return Say(language, "delete a pod that no volume holds to its zone once another zone has room, ",
-               "supprimez un pod qu'aucun volume ne tient à sa zone dès qu'une autre a de la place, ");
+    return Say(language, "once another zone has room, delete a pod that has no volume in its zone, ",
+               "dès qu'une autre zone a de la place, supprimez un pod qu'aucun volume ne lie à sa zone, ");
   if (std::ranges::any_of(observed.pods, [](const PodPlace& place) { return place.pod->min_zones == 0; }))
-    return Say(
-        language, "have them placed anew by any change of spec.template, ",
-        "faites-les placer de nouveau en modifiant spec.template, ");  // a restart would keep an earlier SpreadStyle
-  return Say(language, "have them placed anew (kubectl rollout restart deployment/{} -n {}), ",
-             "faites-les placer de nouveau (kubectl rollout restart deployment/{} -n {}), ", workload.meta.key.name,
+    return Say(language, "reschedule them with any change to spec.template, ",
+               "replanifiez-les en modifiant spec.template, ");  // a restart would keep an earlier SpreadStyle
+  return Say(language, "reschedule them (kubectl rollout restart deployment/{} -n {}), ",
+             "replanifiez-les (kubectl rollout restart deployment/{} -n {}), ", workload.meta.key.name,
              workload.meta.key.ns);
 }
 
@@ -121,7 +118,8 @@ Verdict PodsWaiting(const WorkloadObservation& observed, const std::vector<const
   const Language language = observed.language();
   const std::string who = PodsText(waiting.size());
   if (tried == waiting.end())
-    return {Verdict::kFalse, "PodsWaiting", Say(language, "{} not scheduled yet", "{} sans nœud encore", who)};
+    return {Verdict::kFalse, "PodsWaiting",
+            Say(language, "{} not scheduled yet", "{} en attente de planification", who)};
   const std::string words = fmt::format("{}: {}", (*tried)->meta.key.name, (*tried)->waiting);
   const int asked = observed.workload->placement.min_zones;
   if (zones_used > 0 && zones_used < static_cast<std::size_t>(std::max(asked, 0))) {
@@ -138,7 +136,7 @@ Verdict PodsWaiting(const WorkloadObservation& observed, const std::vector<const
       asked < 2 || (*tried)->min_zones != 0 || zones_used < static_cast<std::size_t>(asked)
           ? ""
           : Say(language,
-                "spec.placement.minZones spreads them evenly: where a zone has no room, name the others in "
+                "spec.placement.minZones spreads them evenly: if a zone is full, list the others in "
                 "spec.placement.zones. ",
                 "spec.placement.minZones les répartit également : si une zone est pleine, nommez les autres dans "
                 "spec.placement.zones. ");
@@ -160,7 +158,7 @@ std::int32_t MustBeUpdated(const Json& child_spec, Kind kind, std::int32_t pods)
 }
 
 std::string ReadyText(const api::Child& child, std::int32_t pods, Language language) {
-  return Say(language, "{} of {} ready", "{} sur {} : prêts", child.ready, PodsText(pods));
+  return Say(language, "{} of {} ready", "prêts : {} sur {}", child.ready, PodsText(pods));
 }
 
 // What a Deployment, StatefulSet or DaemonSet still has to do; nullopt for nothing.
@@ -179,20 +177,21 @@ std::optional<Verdict> Unfinished(const api::TenantWorkload& workload, const api
     if (child.paused || (paused && *paused == true))
       return Verdict{
           Verdict::kFalse, "Paused",
-          count + (Declares(child_spec, "paused") ? Say(language, "; spec.deployment.paused holds the others back",
-                                                        " ; spec.deployment.paused retient les autres")
-                                                  : Say(language,
-                                                        "; the Deployment was paused by hand: let it go on (kubectl "
-                                                        "rollout resume deployment/{} -n {})",
-                                                        " ; le Deployment a été mis en pause à la main : relancez-le "
-                                                        "(kubectl rollout resume deployment/{} -n {})",
-                                                        workload.meta.key.name, workload.meta.key.ns))};
+          count +
+              (Declares(child_spec, "paused")
+                   ? Say(language, "; spec.deployment.paused pauses the rollout",
+                         " ; spec.deployment.paused suspend le déploiement")
+                   : Say(language,
+                         "; the Deployment was paused by hand: resume it (kubectl rollout resume deployment/{} -n {})",
+                         " ; le Deployment a été mis en pause à la main : relancez-le "
+                         "(kubectl rollout resume deployment/{} -n {})",
+                         workload.meta.key.name, workload.meta.key.ns))};
     return Verdict{Verdict::kFalse, "RollingOut", count};
   }
   if (workload.kind == Kind::kDeployment && child.replicas > child.updated)
     return Verdict{Verdict::kFalse, "RollingOut",
-                   Say(language, "{} of an older template still to go", "{} d'un modèle antérieur à retirer encore",
-                       PodsText(child.replicas - child.updated))};
+                   Say(language, "{} of an older template still to be removed",
+                       "{} d'un modèle antérieur encore à retirer", PodsText(child.replicas - child.updated))};
   if (child.ready < pods) return Verdict{Verdict::kFalse, "PodsNotReady", ReadyText(child, pods, language)};
   return std::nullopt;
 }
@@ -251,7 +250,7 @@ Verdict JudgePlaced(const WorkloadObservation& observed, const api::Child* child
             "region {0} has no qualified node, so pods wait; kubectl describe sovereignregion {0} says why nodes are "
             "outside",
             "la région {0} n'a aucun nœud qualifié, les pods attendent donc ; kubectl describe sovereignregion {0} dit "
-            "pourquoi des nœuds sont dehors",
+            "pourquoi des nœuds en sont exclus",
             observed.region_name)};
   }
   const std::size_t zones = CountByZone(observed).size();
@@ -267,7 +266,7 @@ Verdict JudgePlaced(const WorkloadObservation& observed, const api::Child* child
     return {
         Verdict::kFalse, "TooFewZones",
         Say(language,
-            "spec.placement.minZones is {}, and the pods sit in {}: {}lower it, or add qualified nodes in another zone",
+            "spec.placement.minZones is {}, and the pods run in {}: {}lower it, or add qualified nodes in another zone",
             "spec.placement.minZones vaut {}, et les pods sont dans {} : {}abaissez-le, ou ajoutez des nœuds qualifiés "
             "dans une autre zone",
             workload.placement.min_zones, zones == 1 ? "1 zone" : fmt::format("{} zones", zones),
@@ -289,8 +288,10 @@ Verdict JudgeReady(const api::TenantWorkload& workload, const api::Child& child,
         return {Verdict::kTrue, "Complete", Say(language, "the Job has completed", "le Job est terminé")};
       if (child.suspended && !Declares(ChildSpecOf(workload), "suspend"))
         return {Verdict::kFalse, "Suspended",
-                Say(language, "the Job is suspended, not by the workload: a queue, or whoever did it, lets it run",
-                    "le Job est suspendu, mais pas par la charge : la file d'attente, ou qui l'a fait, le lancera")};
+                Say(language,
+                    "the Job is suspended, but not by the workload: the queue or user that suspended it must resume it",
+                    "le Job est suspendu, mais pas par la charge : la file d'attente ou l'utilisateur qui l'a suspendu "
+                    "doit le relancer")};
       if (child.suspended)
         return {Verdict::kFalse, "Suspended",
                 Say(language, "spec.job.suspend is true: set it to false to run the Job",
@@ -300,13 +301,13 @@ Verdict JudgeReady(const api::TenantWorkload& workload, const api::Child& child,
     case Kind::kCronJob:
       if (child.suspended && !Declares(ChildSpecOf(workload), "suspend"))
         return {Verdict::kTrue, "Suspended",
-                Say(language, "the CronJob is there; it was suspended by hand, so it starts no Job",
-                    "le CronJob est là ; il a été suspendu à la main, il ne lance donc aucun Job")};
+                Say(language, "the CronJob exists; it was suspended by hand, so it starts no Job",
+                    "le CronJob existe ; il a été suspendu à la main, il ne lance donc aucun Job")};
       if (child.suspended)
         return {Verdict::kTrue, "Suspended",
-                Say(language, "the CronJob is there; spec.cronJob.suspend is true, so it starts no Job",
-                    "le CronJob est là ; spec.cronJob.suspend vaut true, il ne lance donc aucun Job")};
-      return {Verdict::kTrue, "Scheduled", Say(language, "the CronJob is there", "le CronJob est là")};
+                Say(language, "the CronJob exists; spec.cronJob.suspend is true, so it starts no Job",
+                    "le CronJob existe ; spec.cronJob.suspend vaut true, il ne lance donc aucun Job")};
+      return {Verdict::kTrue, "Scheduled", Say(language, "the CronJob exists", "le CronJob existe")};
   }
   return {};
 }
@@ -329,13 +330,12 @@ void TellRefusal(const WorkloadObservation& observed, const api::Child& child, V
     ready.status = Verdict::kFalse;
     const bool has_a_graver_one = ready.reason == "PodsOutside" || ready.reason == "NoQualifiedNode";
     if (!has_a_graver_one) ready.reason = kChildFailing;
-    ready.message += Say(language, "; the API server refuses its pods: {}", " ; le serveur d'API refuse ses pods : {}",
+    ready.message += Say(language, "; the API server rejects its pods: {}", " ; le serveur d'API refuse ses pods : {}",
                          refusal->text);
   } else if (observed.trial.taken_again) {
     ready.message +=
-        Say(language, "; the API server would take its pods again, and the {} controller tries within 17 minutes",
-            " ; le serveur d'API admettrait de nouveau ses pods, et le contrôleur de {} essaie d'ici 17 "
-            "minutes",
+        Say(language, "; the API server would admit its pods again, and the {} controller retries within 17 minutes",
+            " ; le serveur d'API admettrait de nouveau ses pods, et le contrôleur de {} réessaie d'ici 17 minutes",
             api::ResourceOf(child.kind).kind);
   }
 }

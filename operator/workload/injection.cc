@@ -112,7 +112,7 @@ std::string WhyNone(const api::TenantWorkload& workload, const std::string& regi
                        airlock->region, region);
   if (airlock->Usable() && !selected)
     return fmt::format("no wave of airlock {} selects the labels of this workload and its namespace", update.airlock);
-  return fmt::format("waits until a release of channel {} has come through airlock {}", update.channel, update.airlock);
+  return fmt::format("waiting for a release of channel {} to pass through airlock {}", update.channel, update.airlock);
 }
 
 }  // namespace
@@ -173,7 +173,7 @@ Injected InjectionDeps::For(std::shared_ptr<const api::TenantWorkload> workload,
   for (const std::string& name : workload->keys) {
     if (!service) {
       return wait("NoKeyService",
-                  "spec.keys: the operator knows of no key service: install the chart with keys.enabled=true");
+                  "spec.keys: the operator has no key service configured: install the chart with keys.enabled=true");
     }
     const auto key = tenant_key ? tenant_key({workload->meta.key.ns, name}) : nullptr;
     if (!key) return wait("KeyMissing", fmt::format("spec.keys: there is no TenantKey {} in this namespace", name));

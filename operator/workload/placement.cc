@@ -109,11 +109,10 @@ void Check::PlacementZones() {
   for (const auto& zone : wanted)
     if (!std::ranges::binary_search(known, zone)) unknown.push_back(Quoted(zone));
   if (!unknown.empty()) {
-    Refuse("spec.placement.zones",
-           Say(Language(), "{}: not in region {}, whose zones are {}; take out what is not among them",
-               "{} : hors de la région {}, dont les zones sont {} ; retirez ce qui n'en est pas",
-               Listed(unknown, Language()), RegionName(),
-               known.empty() ? Say(Language(), "none", "aucune") : Listed(known, Language())));
+    Refuse("spec.placement.zones", Say(Language(), "{}: not in region {}, whose zones are {}; remove the other zones",
+                                       "{} : hors de la région {}, dont les zones sont {} ; retirez les autres zones",
+                                       Listed(unknown, Language()), RegionName(),
+                                       known.empty() ? Say(Language(), "none", "aucune") : Listed(known, Language())));
   }
   std::vector<Place> left;
   for (const auto& place : left_)
@@ -131,8 +130,8 @@ void Check::Labels(const Json& pod_template) {
     const Json* found = FindNonNull(labels, key);
     if (!found || (found->is_string() && *TextOrNull(found) == value)) continue;
     Refuse(fmt::format("{}[{}]", field, key),
-           Say(Language(), "is {}; Rempart keeps this label and sets it to \"{}\": take it out",
-               "vaut {} ; Rempart tient cette étiquette et la met à \"{}\" : retirez-le",
+           Say(Language(), "is {}; Rempart manages this label and sets it to \"{}\": remove it",
+               "vaut {} ; Rempart gère cette étiquette et la met à \"{}\" : retirez-la",
                found->is_string() ? Quoted(*TextOrNull(found))
                                   : Say(Language(), "not a string", "autre chose qu'un texte"),
                value));
@@ -142,13 +141,12 @@ void Check::Labels(const Json& pod_template) {
 void Check::NodeName(const Json& spec, const std::string& field) {
   const Json* name = FindNonNull(spec, "nodeName");
   if (!name || (name->is_string() && TextOrNull(name)->empty())) return;
-  Refuse(field,
-         Say(Language(),
-             "is {}; a pod with a node name passes the scheduler by, and with it the region: take it out, and "
-             "choose a node with nodeSelector kubernetes.io/hostname instead",
-             "vaut {} ; un pod qui nomme son nœud contourne l'ordonnanceur, et la région avec lui : retirez-le, et "
-             "choisissez un nœud par nodeSelector kubernetes.io/hostname",
-             name->is_string() ? Quoted(*TextOrNull(name)) : Say(Language(), "set", "autre chose qu'un texte")));
+  Refuse(field, Say(Language(),
+                    "is {}; a pod with a node name bypasses the scheduler and the region's placement: remove it, and "
+                    "choose a node with nodeSelector kubernetes.io/hostname instead",
+                    "vaut {} ; un pod qui nomme son nœud contourne l'ordonnanceur et le placement de la région : "
+                    "retirez-le, et choisissez un nœud par nodeSelector kubernetes.io/hostname",
+                    name->is_string() ? Quoted(*TextOrNull(name)) : Say(Language(), "set", "autre chose qu'un texte")));
 }
 
 void Check::NodeSelector(const Json& spec, const std::string& field) {
@@ -163,14 +161,14 @@ void Check::NodeSelector(const Json& spec, const std::string& field) {
     }
     if (!KnownValues(key, places_, region_)) continue;  // a label that the region does not determine
     if (++requirements_ > kMaxRequirements) {
-      Refuse(field, Say(Language(), "names more than {} labels that the region determines: take some out",
+      Refuse(field, Say(Language(), "names more than {} labels that the region determines: remove some",
                         "nomme plus de {} étiquettes que la région détermine : retirez-en", kMaxRequirements));
       return;
     }
     Requirement requirement{key, Requirement::Op::kIn, {*text}};
     if (!places_.empty() && !Somewhere(requirement)) {
       Refuse(fmt::format("{}[{}]", field, key),
-             Say(Language(), "is {}, which no node of region {} has; {}: take it out or choose another",
+             Say(Language(), "is {}, which no node of region {} has; {}: remove it or choose another",
                  "vaut {}, qu'aucun nœud de la région {} n'a ; {} : retirez-le ou choisissez-en un autre",
                  Quoted(*text), RegionName(), WhatThereIs(key)));
       continue;
@@ -185,9 +183,10 @@ void Check::NodeSelector(const Json& spec, const std::string& field) {
     std::vector<std::string> stated;
     stated.reserve(requirements.size());
     for (const auto& r : requirements) stated.push_back(fmt::format("{}={}", r.key, *r.values.begin()));
-    Refuse(field, Say(Language(), "{}: no place of region {} is all of this{}: take one of them out",
-                      "{} : aucun lieu de la région {} n'est tout cela{} : retirez-en un", Listed(stated, Language()),
-                      RegionName(), AndZones(" and in spec.placement.zones", " et dans spec.placement.zones")));
+    Refuse(field, Say(Language(), "{}: no location in region {} matches all of these{}: remove one of them",
+                      "{} : aucun emplacement de la région {} ne réunit ces valeurs{} : retirez-en un",
+                      Listed(stated, Language()), RegionName(),
+                      AndZones(" and spec.placement.zones", " et spec.placement.zones")));
     return;
   }
   left_ = std::move(left);
@@ -227,15 +226,15 @@ std::optional<Check::Term> Check::ReadTerm(const Json& json, const std::string& 
 
 std::string Check::WhyImpossible(const Term& term) const {
   if (!term.selects)
-    return Say(Language(), "states nothing, which matches no node", "ne dit rien, ce qui ne retient aucun nœud");
+    return Say(Language(), "is empty, so it matches no node", "est vide, et ne correspond donc à aucun nœud");
   for (const auto& r : term.requirements)
     if (!Somewhere(r))
-      return Say(Language(), "asks for {}; {}", "demande {} ; {}", r.ToString(Language()), WhatThereIs(r.key));
+      return Say(Language(), "requires {}; {}", "exige {} ; {}", r.ToString(Language()), WhatThereIs(r.key));
   std::vector<std::string> stated;
   for (const auto& r : term.requirements)
     if (KnownValues(r.key, places_, region_)) stated.push_back(r.ToString(Language()));
-  return Say(Language(), "asks for {}, which no place that is left meets together",
-             "demande {}, qu'aucun des lieux restants ne réunit", Listed(stated, Language(), 4));
+  return Say(Language(), "requires {}, which no remaining location meets together",
+             "exige {}, qu'aucun des emplacements restants ne réunit", Listed(stated, Language(), 4));
 }
 
 void Check::Affinity(const Json& spec, const std::string& field) {
@@ -247,7 +246,7 @@ void Check::Affinity(const Json& spec, const std::string& field) {
   const std::string terms_field = required_field + ".nodeSelectorTerms";
   const Json* terms = FindNonNull(required, "nodeSelectorTerms");
   if (!terms || !terms->is_array() || terms->empty()) {
-    Refuse(terms_field, "is not a list of at least one term: add a term, or take the required affinity out");
+    Refuse(terms_field, "is not a list of at least one term: add a term, or remove the required affinity");
     return;
   }
   std::vector<bool> meets(left_.size());  // some term; terms and places are many, so no term keeps places of its own
@@ -303,14 +302,13 @@ void Check::MinZones() {
   if (!refusals_.empty() || places_.empty() || workload_.placement.min_zones < 2) return;
   const auto zones = ZonesOf(left_);
   if (static_cast<std::size_t>(workload_.placement.min_zones) <= zones.size()) return;
-  Refuse(
-      "spec.placement.minZones",
-      Say(Language(),
-          "is {}, but region {}, spec.placement.zones and the template leave {} ({}): lower it, or allow more zones",
-          "vaut {}, mais la région {}, spec.placement.zones et le modèle laissent {} ({}) : abaissez-le, ou admettez "
-          "plus de zones",
-          workload_.placement.min_zones, RegionName(),
-          zones.size() == 1 ? "1 zone" : fmt::format("{} zones", zones.size()), Listed(zones, Language())));
+  Refuse("spec.placement.minZones",
+         Say(Language(),
+             "is {}, but region {}, spec.placement.zones and the template leave {} ({}): lower it, or allow more zones",
+             "vaut {}, mais la région {}, spec.placement.zones et le modèle laissent {} ({}) : abaissez-le, ou "
+             "autorisez plus de zones",
+             workload_.placement.min_zones, RegionName(),
+             zones.size() == 1 ? "1 zone" : fmt::format("{} zones", zones.size()), Listed(zones, Language())));
 }
 
 }  // namespace

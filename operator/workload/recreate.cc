@@ -62,24 +62,23 @@ std::string HowToRecreateStatefulSet(const api::TenantWorkload& workload, const 
               "Delete it without its pods and volume claims (kubectl delete statefulset {} -n {} --cascade=orphan); it "
               "is recreated from the workload, and takes them over",
               "Supprimez-le sans ses pods ni ses volumes (kubectl delete statefulset {} -n {} --cascade=orphan) ; il "
-              "sera refait d'après la charge, et les reprendra",
+              "sera recréé d'après la charge, et les reprendra",
               name, ns);
   if (steps.pods_too && !steps.rolls)
-    text += Say(language, ". Its updateStrategy leaves its pods as they were: delete them one after the other",
+    text += Say(language, ". Its updateStrategy does not update its pods: delete them one at a time",
                 ". Son updateStrategy laisse ses pods tels quels : supprimez-les l'un après l'autre");
   if (steps.pods_too && steps.rolls)
     text += Say(language,
-                ". Its pods are still as they were: have them replaced one after the other (kubectl wait "
-                "statefulset/{0} -n {1} --for=create --timeout=60s && kubectl rollout restart statefulset/{0} -n {1})",
-                ". Ses pods restent tels quels : faites-les remplacer l'un après l'autre (kubectl wait statefulset/{0} "
-                "-n {1} --for=create --timeout=60s && kubectl rollout restart statefulset/{0} -n {1})",
+                ". Its pods are not updated: restart them one at a time (kubectl wait statefulset/{0} -n {1} "
+                "--for=create --timeout=60s && kubectl rollout restart statefulset/{0} -n {1})",
+                ". Ses pods restent tels quels : redémarrez-les l'un après l'autre (kubectl wait statefulset/{0} -n "
+                "{1} --for=create --timeout=60s && kubectl rollout restart statefulset/{0} -n {1})",
                 name, ns);
   for (const auto& [claim_template, size] : steps.sizes) {
     const std::string claims = ClaimsOf(workload, claim_template, steps.replicas.value_or(workload.replicas));
     if (claims.empty()) continue;
-    text +=
-        Say(language, ". Existing volume claims keep their size: enlarge them ({})",
-            ". Les volumes qui existent gardent leur taille : agrandissez-les ({})", EnlargeCommand(ns, claims, size));
+    text += Say(language, ". Existing volume claims keep their size: expand them ({})",
+                ". Les PVC existants gardent leur taille : agrandissez-les ({})", EnlargeCommand(ns, claims, size));
   }
   return text;
 }
@@ -90,14 +89,13 @@ std::string KeepTheSelector(const api::TenantWorkload& workload, const RecreateS
   patch["spec"][std::string(ChildField(workload.kind))]["selector"] = nullptr;
   const Json kept = ParseJson(steps.kept_selector).value_or(Json());
   if (const Json* labels = FindNonNull(kept, "matchLabels")) patch["spec"]["template"]["metadata"]["labels"] = *labels;
-  return Say(language,
-             "Its selector stays as long as it exists: take spec.{0}.selector out of the workload, and it goes on with "
-             "its own and loses no pod (kubectl patch tenantworkload {1} -n {2} --type=merge -p '{3}'), or create a "
-             "workload of another name",
-             "Son sélecteur reste tant qu'il existe : retirez spec.{0}.selector de la charge, et il garde le sien sans "
-             "perdre de pod (kubectl patch tenantworkload {1} -n {2} --type=merge -p '{3}'), ou créez une charge d'un "
-             "autre nom",
-             ChildField(workload.kind), workload.meta.key.name, workload.meta.key.ns, CompactJson(patch));
+  return Say(
+      language,
+      "Its selector is immutable: remove spec.{0}.selector from the workload to keep the current selector and all pods "
+      "(kubectl patch tenantworkload {1} -n {2} --type=merge -p '{3}'), or create a workload with another name",
+      "Son sélecteur est immuable : retirez spec.{0}.selector de la charge pour garder le sélecteur actuel et tous les "
+      "pods (kubectl patch tenantworkload {1} -n {2} --type=merge -p '{3}'), ou créez une charge d'un autre nom",
+      ChildField(workload.kind), workload.meta.key.name, workload.meta.key.ns, CompactJson(patch));
 }
 
 }  // namespace
@@ -144,7 +142,7 @@ std::string HowToRecreate(const api::TenantWorkload& workload, const RecreateSte
   if (selector_alone) return KeepTheSelector(workload, steps, language);
   const std::string_view plural = api::ResourceOf(workload.kind).plural;  // kubectl takes it as well as the singular
   return Say(language, "Delete it with its pods (kubectl delete {} {} -n {}); it is recreated from the workload",
-             "Supprimez-le avec ses pods (kubectl delete {} {} -n {}) ; il sera refait d'après la charge",
+             "Supprimez-le avec ses pods (kubectl delete {} {} -n {}) ; il sera recréé d'après la charge",
              plural.substr(0, plural.size() - 1), name, workload.meta.key.ns);
 }
 

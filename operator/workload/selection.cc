@@ -85,11 +85,11 @@ Result<Requirement> ReadRequirement(const Json& json) {
   requirement.op = known->second;
 
   const Json* values = FindNonNull(json, "values");
-  if (values && !values->is_array()) return Fail(Error::Invalid("has values that are no list"));
+  if (values && !values->is_array()) return Fail(Error::Invalid("has values that are not a list"));
   if (values) {
     for (const auto& value : *values) {
       const std::string* text = TextOrNull(value);
-      if (!text) return Fail(Error::Invalid("has a value that is no string: put it in quotes"));
+      if (!text) return Fail(Error::Invalid("has a value that is not a string: put it in quotes"));
       requirement.values.insert(*text);
     }
   }
@@ -103,7 +103,7 @@ Result<Requirement> ReadRequirement(const Json& json) {
     case Op::kExists:
     case Op::kDoesNotExist:
       if (given != 0)
-        return Fail(Error::Invalid(fmt::format("has the operator {} and values: take the values out", *op)));
+        return Fail(Error::Invalid(fmt::format("has the operator {} and values: remove the values", *op)));
       break;
     case Op::kGt:
     case Op::kLt:

@@ -86,7 +86,7 @@ std::optional<Why> StalledBy(const WorkloadObservation& observed, const ChildPla
     const Error& error = *outcome->error;
     if (plan.action != Do::kCreate && SaysImmutable(error)) return Immutable(workload, *outcome, language);
     if (error.kind == ErrorKind::kInvalid)
-      return Why{"ChildRefused", Say(language, "the API server refuses {}: {}{}", "le serveur d'API refuse {} : {}{}",
+      return Why{"ChildRefused", Say(language, "the API server rejects {}: {}{}", "le serveur d'API refuse {} : {}{}",
                                      Named(workload), LabelsToWrite(observed, error), error.message)};
     if (error.kind == ErrorKind::kDenied)
       return Why{"ChildForbidden", Say(language, "the API server forbids {}: {}", "le serveur d'API interdit {} : {}",
@@ -116,7 +116,7 @@ Verdicts Judge(const WorkloadObservation& observed, const ChildPlan& plan, const
   }
   if (outcome && outcome->error) {
     v.ready = {Verdict::kFalse, "ApplyFailed",
-               Say(language, "{} could not be applied and is tried again: {}",
+               Say(language, "{} could not be applied, retrying: {}",
                    "{} n'a pu être appliqué, nouvel essai en cours : {}", Named(workload), outcome->error->message)};
   } else if (plan.ended == Ended::kComplete) {
     v.ready = {Verdict::kTrue, "Complete", Say(language, "the Job has completed", "le Job est terminé")};
@@ -126,7 +126,7 @@ Verdicts Judge(const WorkloadObservation& observed, const ChildPlan& plan, const
     v.ready = {Verdict::kFalse, plan.waiting->reason, plan.waiting->message};
   } else if (!child || (plan.action != Do::kNothing && !outcome)) {
     v.ready = {Verdict::kFalse, "Applying",
-               Say(language, "{} is to be applied", "{} est à appliquer", Named(workload))};
+               Say(language, "{} has not been applied yet", "{} n'est pas encore appliqué", Named(workload))};
   } else {
     v.ready = JudgeReady(workload, *child, language);
     // Where the pods cannot be placed, that is why they are not ready; and a workload outside its region is never
@@ -211,8 +211,8 @@ std::vector<kube::Event> Events(const WorkloadObservation& observed, const Child
   for (const auto& [child, region] : plan.hold) {
     const std::string_view field = child->sets_node_name ? "nodeName" : "nodeSelector";
     send(Type::kWarning, "ChildRestored", "Restore",
-         Say(language, "the pod template of {} {} was changed by hand ({}) and holds its pods to region {} again",
-             "le modèle de pod de {} {} a été modifié à la main ({}) et tient de nouveau ses pods à la région {}",
+         Say(language, "the pod template of {} {} was changed by hand ({}) and restricts its pods to region {} again",
+             "le modèle de pod de {} {} a été modifié à la main ({}) et limite de nouveau ses pods à la région {}",
              api::ResourceOf(child->kind).kind, child->meta.key.ToString(), field, region.empty() ? "-" : region));
   }
   if (outcome && outcome->child && !outcome->error) {
@@ -225,30 +225,31 @@ std::vector<kube::Event> Events(const WorkloadObservation& observed, const Child
       } else if (outcome->put_back) {
         send(Type::kWarning, "ChildRestored", "Restore",
              Say(language,
-                 "{} was changed by hand and has been put back: {}. What the workload declares is changed in the "
-                 "TenantWorkload, which can be scaled too",
-                 "{} a été modifié à la main, et remis en état : {}. Ce que la charge déclare se change dans le "
-                 "TenantWorkload, que l'on peut aussi mettre à l'échelle",
+                 "{} was changed by hand and has been reverted: {}. To change or scale the workload, edit the "
+                 "TenantWorkload",
+                 "{} a été modifié à la main, puis rétabli : {}. Pour modifier la charge ou la mettre à l'échelle, "
+                 "modifiez le TenantWorkload",
                  named, *outcome->put_back));
       } else {
         send(Type::kWarning, "ChildRestored", "Restore",
-             Say(language, "{} was changed by hand and has been put back",
-                 "{} a été modifié à la main, et remis en état", named));
+             Say(language, "{} was changed by hand and has been reverted", "{} a été modifié à la main, puis rétabli",
+                 named));
       }
     } else if (plan.action == Do::kCreate && had_one) {
       // Who was told to delete it has done as told.
       const bool as_told = stalled_before == "ImmutableField" || stalled_before == "JobFailed";
       send(as_told ? Type::kNormal : Type::kWarning, "ChildRestored", "Restore",
-           Say(language, "{} was deleted and has been made anew", "{} a été supprimé, et refait", named));
+           Say(language, "{} was deleted and has been recreated", "{} a été supprimé, puis recréé", named));
     } else if (plan.action == Do::kAdopt) {
       send(Type::kNormal, "AdoptedChild", "Adopt",
-           observed.child->adopt
-               ? Say(language, "{} carried {}: \"true\" and has been taken over",
-                     "{} portait {} : \"true\", et a été repris", named, api::kAdoptAnnotation)
-               : Say(language, "{} had this workload's labels and no owner, as after a backup, and has been taken back",
-                     "{} portait les étiquettes de cette charge sans appartenir à rien, comme après une restauration, "
-                     "et a été repris",
-                     named));
+           observed.child->adopt ? Say(language, "{} carried {}: \"true\" and has been adopted",
+                                       "{} portait {} : \"true\", et a été repris", named, api::kAdoptAnnotation)
+                                 : Say(language,
+                                       "{} had this workload's labels and no owner, as after a restore from backup, "
+                                       "and has been adopted again",
+                                       "{} portait les étiquettes de cette charge sans avoir de propriétaire, comme "
+                                       "après une restauration, et a été repris",
+                                       named));
     }
   }
   const bool tells = std::ranges::find(kStallsWithEvent, health.reason) != kStallsWithEvent.end();

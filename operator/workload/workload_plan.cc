@@ -68,27 +68,26 @@ Why NameTaken(const api::Child& child, Language language) {
     return {
         "NameTaken",
         Say(language,
-            "{} exists and is controlled by another object (uid {}), so it is never taken over: name the workload "
-            "differently, or delete that object with its controller",
+            "{} exists and is controlled by another object (uid {}), so it cannot be adopted: rename the workload, or "
+            "delete that object with its controller",
             "{} existe et dépend d'un autre objet (uid {}), il n'est donc jamais repris : nommez la charge autrement, "
             "ou supprimez cet objet et ce qui le contrôle",
             Named(child), child.controller_uid)};
   }
   if (child.kind == api::ChildKind::kJob)
     return {"NameTaken", Say(language,
-                             "{} exists and is not this workload's, and the template of a Job cannot be changed, so it "
-                             "cannot be taken over: name the workload differently, or delete the Job once it has ended",
-                             "{} existe et n'est pas à cette charge, et le modèle d'un Job ne change pas : il ne peut "
-                             "être repris. Nommez la charge autrement, ou supprimez le Job une fois terminé",
+                             "{} exists and does not belong to this workload, and a Job's template is immutable, so it "
+                             "cannot be adopted: rename the workload, or delete the Job once it has ended",
+                             "{} existe et n'appartient pas à cette charge, et le modèle d'un Job ne change pas : il "
+                             "ne peut être repris. Nommez la charge autrement, ou supprimez le Job une fois terminé",
                              Named(child))};
-  return {
-      "NameTaken",
-      Say(language,
-          "{} exists and is not this workload's: name the workload differently, let it be taken over (kubectl annotate "
-          "{} {} -n {} {}=true --overwrite), or delete it if neither it nor its volumes are needed",
-          "{} existe et n'est pas à cette charge : nommez la charge autrement, permettez sa reprise (kubectl annotate "
-          "{} {} -n {} {}=true --overwrite), ou supprimez-le si ni lui ni ses volumes ne servent",
-          Named(child), kind, child.meta.key.name, child.meta.key.ns, api::kAdoptAnnotation)};
+  return {"NameTaken",
+          Say(language,
+              "{} exists and does not belong to this workload: rename the workload, allow its adoption (kubectl "
+              "annotate {} {} -n {} {}=true --overwrite), or delete it if neither it nor its volumes are needed",
+              "{} existe et n'appartient pas à cette charge : nommez la charge autrement, permettez sa reprise "
+              "(kubectl annotate {} {} -n {} {}=true --overwrite), ou supprimez-le si ni lui ni ses volumes ne servent",
+              Named(child), kind, child.meta.key.name, child.meta.key.ns, api::kAdoptAnnotation)};
 }
 
 // What stands under the child's name, and is not ours.
@@ -97,9 +96,11 @@ void PlanForeign(const api::Child& child, Language language, ChildPlan& plan) {
     // Only an earlier workload of this name can control it; Kubernetes removes what an owner that is gone has left.
     plan.waiting =
         Why{"WaitingForOldChild",
-            Say(language, "{} belongs to an earlier TenantWorkload of this name (uid {}) and is to be collected first",
-                "{} est à un TenantWorkload antérieur de ce nom (uid {}) et doit d'abord être ramassé", Named(child),
-                child.controller_uid)};
+            Say(language,
+                "{} belongs to an earlier TenantWorkload of this name (uid {}) and must be garbage-collected first",
+                "{} appartient à un ancien TenantWorkload du même nom (uid {}) et doit d'abord être supprimé par le "
+                "ramasse-miettes",
+                Named(child), child.controller_uid)};
   } else if (MayBeAdopted(child)) {
     plan.action = Do::kAdopt;
   } else {
@@ -288,15 +289,16 @@ ChildPlan PlanWish(const WorkloadObservation& observed, const Applied& applied, 
   const api::Child* child = observed.child.get();
   const bool ours = child && IsChildOf(*child, workload);
   if (region.meta.deleting && (!ours || child->meta.deleting))
-    return stalled(
-        "RegionDeleting",
-        Say(region.rules.language, "SovereignRegion {} is being deleted and takes no new child: name another region",
-            "SovereignRegion {} est en cours de suppression et n'admet plus rien : nommez une autre région",
-            observed.region_name));
+    return stalled("RegionDeleting",
+                   Say(region.rules.language,
+                       "SovereignRegion {} is being deleted and accepts no new workloads: choose another region",
+                       "SovereignRegion {} est en cours de suppression et n'accepte plus de nouvelle charge : "
+                       "choisissez une autre région",
+                       observed.region_name));
   if (child && child->meta.deleting) {
     plan.waiting = Why{"WaitingForOldChild",
-                       Say(region.rules.language, "{} is being deleted, and is made anew once it is gone",
-                           "{} est en cours de suppression, et sera refait quand il aura disparu", Named(*child))};
+                       Say(region.rules.language, "{} is being deleted, and will be recreated once it is gone",
+                           "{} est en cours de suppression, et sera recréé quand il aura disparu", Named(*child))};
   } else if (ours) {
     PlanOurs(*child, workload.meta.uid, region.meta.key.name, applied, plan);
   } else if (child) {
@@ -312,8 +314,8 @@ ChildPlan PlanWish(const WorkloadObservation& observed, const Applied& applied, 
     plan.waiting =
         Why{"WaitingForOldChild",
             Say(region.rules.language,
-                "{} is being removed, because the workload is now a {}; that is made once it is gone",
-                "{} est retiré, car la charge est maintenant un {} ; celui-ci sera fait quand il aura disparu",
+                "{} is being removed, because the workload is now a {}; the new object will be created once it is gone",
+                "{} est retiré, car la charge est maintenant un {} ; le nouvel objet sera créé quand il aura disparu",
                 Named(*other), api::ResourceOf(workload.kind).kind)};
     if (plan.action != Do::kUpdate) plan.action = Do::kNothing;
   }

@@ -103,7 +103,8 @@ std::uint64_t VersionOf(const ChildPtr& child) { return child ? child->meta.reso
 WorkloadReconciler::WorkloadReconciler(cache::Caches& caches, kube::Api& api, kube::EventRecorder& events, Clock& clock,
                                        Metrics& metrics, perimeter::RegionNodes& region_nodes)
     : caches_(caches), api_(api), events_(events), clock_(clock), region_nodes_(region_nodes) {
-  restored_ = metrics.GetCounter("rempart_children_restored_total", "Children that were changed by hand and put back.");
+  restored_ = metrics.GetCounter("rempart_children_restored_total",
+                                 "Child objects of TenantWorkloads that were changed by hand and reverted.");
 }
 
 Result<kube::Outcome> WorkloadReconciler::Reconcile(kube::ReconcileContext& context) {
@@ -141,11 +142,12 @@ Result<kube::Outcome> WorkloadReconciler::Reconcile(kube::ReconcileContext& cont
       applied = {plan.desired_digest, outcome->child->digest, observed.region->meta.key.name, plan.earlier_template};
       memory.applied = applied;
       if (plan.drifted && outcome->put_back == "") {
-        log::Debug("others changed the child where it is left to them",
+        log::Debug("others changed fields of the child object that Rempart does not manage",
                    {{"kind", api::ResourceOf(workload->kind).kind}});
       } else if (plan.drifted) {
         restored_.Add();
-        log::Warn("child was changed by hand and is put back", {{"kind", api::ResourceOf(workload->kind).kind}});
+        log::Warn("child object was changed by hand; reverting the drift",
+                  {{"kind", api::ResourceOf(workload->kind).kind}});
       } else {
         log::Debug("child applied", {{"kind", api::ResourceOf(workload->kind).kind}});
       }
@@ -264,7 +266,7 @@ Status WorkloadReconciler::HoldChildren(ChildPlan& plan, const std::optional<App
                             HoldPatch(*child, region).dump(), false, context.stop());
     if (!reply) {
       if (reply.error().kind == ErrorKind::kNotFound) return true;
-      log::Error("a child that was changed by hand could not be held to its region",
+      log::Error("cannot restrict a child object that was changed by hand to its region",
                  {{"kind", api::ResourceOf(child->kind).kind},
                   {"region", std::string_view(region)},
                   {"error", reply.error()}});
@@ -274,7 +276,7 @@ Status WorkloadReconciler::HoldChildren(ChildPlan& plan, const std::optional<App
     if (const auto version = kube::ResourceVersionOf(reply->body))
       context.Wrote(caches_.Children(child->kind), *version);
     restored_.Add();
-    log::Warn("child was changed by hand and is held to its region",
+    log::Warn("child object was changed by hand; restricted it to its region again",
               {{"kind", api::ResourceOf(child->kind).kind}, {"region", std::string_view(region)}});
     return false;
   });
@@ -364,7 +366,7 @@ Result<std::optional<Duration>> WorkloadReconciler::LookAtPods(WorkloadObservati
   if (trial.what == TrialPlan::Do::kAsk) {
     auto answer = TryPods(api_, observed, *child, context.stop());
     if (!answer && answer.error().kind == ErrorKind::kCancelled) return Fail(std::move(answer.error()));
-    if (!answer) log::Debug("whether pods would be taken is not known", {{"error", answer.error()}});
+    if (!answer) log::Debug("cannot tell whether pods would be admitted", {{"error", answer.error()}});
     trial.memory = AfterTrial(std::move(trial.memory), *child, std::move(answer), clock_.Mono());
   }
   memory.trial_begun = trial.memory.begun;
@@ -388,7 +390,7 @@ std::optional<Duration> WorkloadReconciler::LookAtClaims(WorkloadObservation& ob
   if (!memory.claims_at) return std::nullopt;
   if (now >= *memory.claims_at) {
     auto found = FindSmaller(api_, workload, PodSelectorText(workload, child->selector), context.stop());
-    if (!found) log::Debug("volume claims could not be looked at", {{"error", found.error()}});
+    if (!found) log::Debug("cannot list the volume claims", {{"error", found.error()}});
     if (found) memory.small_claims = std::move(*found);
     memory.claims_at = now + kClaimsAgain;
     if (found && memory.small_claims.empty()) memory.claims_at.reset();
@@ -436,7 +438,7 @@ std::optional<Duration> WorkloadReconciler::ReplaceLeftBehind(const WorkloadObse
          kube::Event::Type::kNormal,
          "PodReplaced",
          "Evict",
-         api::Say(language, "pod {} was not ready with the template before, and stood in the way of the new one",
+         api::Say(language, "pod {} was not ready with the previous template, and blocked the rollout of the new one",
                   "le pod {} n'était pas prêt avec le modèle précédent, et bloquait le nouveau", pod->meta.key.name),
          std::nullopt});
   }

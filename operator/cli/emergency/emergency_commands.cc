@@ -95,9 +95,8 @@ CommandResult SetPause(const EmergencyArguments& arguments, const Json& pause, c
   if (arguments.dry_run) return {"Dry run: the API server accepts the change. The region is unchanged.\n"};
   if (const Status applied = AwaitAdmission(region->spec, deps); !applied)
     return Unusable(
-        "spec.pause is updated, but not all of admission is: start the operator, or run this command again as a "
-        "cluster "
-        "admin: " +
+        "spec.pause is updated, but some admission policies are not: start the operator, or run this command again as "
+        "a cluster admin: " +
         applied.error().message);
   return {done};
 }
@@ -123,7 +122,7 @@ CommandResult PauseRegion(const EmergencyArguments& arguments, const EnforceDeps
 CommandResult ResumeRegion(const EmergencyArguments& arguments, const EnforceDeps& deps) {
   std::string done = fmt::format("Region {} is not paused: its rules apply.\n", arguments.region);
   if (const auto nodes = ReadNodeNames(deps.api, arguments.region); nodes && !nodes->held.empty())
-    done += fmt::format("A mass loss is still held, so new pods and keys are denied on {}.\n",
+    done += fmt::format("A mass loss still awaits confirmation, so new pods and keys are denied on {}.\n",
                         checks::Examples(nodes->held, kMaxNodesNamed));
   return SetPause(arguments, nullptr, done, deps);
 }
@@ -134,7 +133,7 @@ CommandResult ConfirmLoss(const EmergencyArguments& arguments, const EnforceDeps
   const auto nodes = ReadNodeNames(deps.api, arguments.region);
   if (!nodes) return Unusable(nodes.error().message);
   if (nodes->held.empty())
-    return {fmt::format("Region {} holds no loss: there is nothing to confirm.\n", arguments.region)};
+    return {fmt::format("Region {} has no unconfirmed node loss: there is nothing to confirm.\n", arguments.region)};
   const api::SovereignRegion& spec = *region->spec;
   deps.show(fmt::format("Region {} would give up {} of its {} nodes: {}.\n{}{}.\n", arguments.region,
                         nodes->held.size(), nodes->serving.size(), checks::Examples(nodes->held, kMaxNodesNamed),
@@ -144,11 +143,11 @@ CommandResult ConfirmLoss(const EmergencyArguments& arguments, const EnforceDeps
                         spec.pause ? ", once the pause has ended" : ""));
   const Json patch = {{"spec", {{"hosting", {{"onLoss", {{"confirmedUntil", FormatTime(nodes->last_loss)}}}}}}}};
   const auto conflict = FindGitConflict(region->object, patch);
-  if (conflict && conflict->syncs) return {"", "The loss is still held. " + conflict->message, 1};
+  if (conflict && conflict->syncs) return {"", "The loss is not confirmed. " + conflict->message, 1};
   if (!arguments.dry_run && !arguments.yes && !deps.confirm("Confirm this loss?").value_or(false))
-    return {"", "The loss is still held. Fix its cause, or confirm with --yes.\n", 1};
+    return {"", "The loss is not confirmed. Fix its cause, or confirm with --yes.\n", 1};
   if (const auto patched = PatchRegion(arguments, patch, deps.api); !patched) return Unusable(patched.error().message);
-  CommandResult result{arguments.dry_run ? "Dry run: the loss is still held.\n" : "The loss is confirmed.\n"};
+  CommandResult result{arguments.dry_run ? "Dry run: the loss is not confirmed.\n" : "The loss is confirmed.\n"};
   ReportGitConflict(conflict, result);
   return result;
 }
@@ -173,8 +172,8 @@ void AddEmergencyCommands(CLI::App& app, EmergencyArguments& arguments) {
   AddDurationFlag(*pause, "--for", arguments.duration, "How long, at most 7d")->required();
   pause->add_option("--reason", arguments.reason, "Why, for the status and the report")->required();
   add(Action::kResume, "resume", "End a region's pause", "  kubectl rempart resume france");
-  add(Action::kConfirmLoss, "confirm-loss", "Confirm a held mass loss of nodes, so that their pods are evicted",
-      "Covers only the nodes that are held now.\n\n"
+  add(Action::kConfirmLoss, "confirm-loss", "Confirm a mass loss of nodes, so that their pods are evicted",
+      "Covers only the lost nodes that await confirmation now.\n\n"
       "  kubectl rempart confirm-loss france --dry-run\n"
       "  kubectl rempart confirm-loss france")
       ->add_flag("-y,--yes", arguments.yes, "Do not ask");

@@ -88,7 +88,7 @@ std::string DescribeLost(const Impact::Edit& edit, const Page& page, std::size_t
     text += Wrapped("  ", Printable(node + ": " + loss.why, kMaxMessageBytes), 4, page.width);
   text += Omitted(edit.lost.size(), max_entries);
   if (edit.held)
-    text += "  This mass loss would be held until an admin confirms it, but keys would be denied there at once.\n";
+    text += "  Evictions would wait until an admin confirms this mass loss, but keys would be denied there at once.\n";
   return text;
 }
 

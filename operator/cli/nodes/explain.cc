@@ -68,7 +68,7 @@ std::string ProfileSays(const api::Node& node, const api::SovereignRegion& regio
   if (region.profile.empty()) return {};
   const std::string name = Printable(region.profile, kShown);
   const api::HostingProfile* profile = evidence.ProfileOf(region);
-  if (profile == nullptr) return fmt::format("  HostingProfile {}: there is none of that name\n", name);
+  if (profile == nullptr) return fmt::format("  HostingProfile {}: not found\n", name);
   if (!perimeter::ProfileProblem(*profile).empty()) return fmt::format("  HostingProfile {}: cannot be used\n", name);
   std::string text =
       fmt::format("  HostingProfile {}: {}\n", name,
@@ -89,7 +89,7 @@ std::string AttestationsSay(const api::Node& node, const api::SovereignRegion& r
       fmt::format("  attestations: {}, {} of {} authorities\n", policy.required ? "required" : "not required",
                   policy.threshold, policy.authorities.size());
   const auto all = evidence.attestations.Of(node.meta.key.name);
-  if (all.empty()) return text + Say("NodeAttestation", "none of this node");
+  if (all.empty()) return text + Say("NodeAttestation", "none for this node");
   for (const auto& one : all.first(std::min(all.size(), perimeter::kMaxAttestationsOfNode))) {
     const auto verdict = perimeter::Judge(one.get(), perimeter::IdentityOf(node), policy, evidence.now);
     text += Say("NodeAttestation " + Printable(one->meta.key.name, kShown),

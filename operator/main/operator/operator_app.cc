@@ -182,7 +182,7 @@ class OperatorApp {
     if (options_.dry_run) return Servers();
     const auto awaited = [this] {
       const std::string resources = watches_.Awaited();
-      return resources.empty() ? "" : "a first full state of: " + resources;
+      return resources.empty() ? "" : "the initial list of: " + resources;
     };
     return ServeHealthAndMetrics(options_, awaited, metrics_);
   }

@@ -31,7 +31,8 @@ ParsedOptions ParseOptions(int argc, const char* const* argv) {
                  "How often existing objects are audited against the rules, like 5m or 1h; 0 disables it")
       ->envname("REMPART_AUDIT_INTERVAL")
       ->capture_default_str();
-  app.add_option("--check-interval", check_interval, "How often the checks run, and the heartbeat is written; 1s to 5m")
+  app.add_option("--check-interval", check_interval,
+                 "How often the compliance checks run, and the heartbeat is written; 1s to 5m")
       ->envname("REMPART_CHECK_INTERVAL")
       ->capture_default_str();
   app.add_option("--keys-address", options.keys_address,

@@ -193,7 +193,7 @@ std::optional<Auditor::Reports> Auditor::ReadReports(const kube::Resource& resou
       std::move(stop));
   if (listed) return there;
   if (listed.error().kind != ErrorKind::kNotFound && listed.error().kind != ErrorKind::kCancelled)
-    log::Warn("reports of the audit cannot be read, and none are written",
+    log::Warn("cannot read the policy reports, so none are written",
               {{"region", region}, {"resource", resource.plural}, {"error", listed.error()}});
   return std::nullopt;
 }
@@ -203,7 +203,7 @@ void Auditor::SyncReports(const kube::Resource& resource, const api::SovereignRe
   if (!there) return;
   const auto done = WriteReports(resource, region, tally, of, *std::move(there), std::move(stop));
   if (!done)
-    log::Warn("reports of the audit cannot be written",
+    log::Warn("cannot write the policy reports",
               {{"region", region.meta.key.name}, {"resource", resource.plural}, {"error", done.error()}});
 }
 
@@ -222,7 +222,9 @@ Status Auditor::WriteReports(const kube::Resource& resource, const api::Sovereig
       // A namespace that goes takes its reports with it, and takes none.
       if (!written && written.error().kind != ErrorKind::kDenied && written.error().kind != ErrorKind::kNotFound)
         return Fail(std::move(written.error()));
-      if (!written) log::Warn("a report was refused", {{"report", report.key.ToString()}, {"error", written.error()}});
+      if (!written)
+        log::Warn("the API server rejected a policy report",
+                  {{"report", report.key.ToString()}, {"error", written.error()}});
     }
   }
   for (const auto& [key, digest] : there) {

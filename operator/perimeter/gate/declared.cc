@@ -42,7 +42,7 @@ api::Condition FullyDeclared(const api::SovereignRegion& region) {
       Part{!network || rules.network->ingress_classes.has_value(), "network.ingressClasses"},
       Part{!network || rules.network->gateway_classes.has_value(), "network.gatewayClasses"},
       Part{network && rules.network->egress.has_value(),
-           "network.egress" + Say(language, " (no default-deny policy)", " (aucune règle de refus par défaut)")},
+           "network.egress" + Say(language, " (no default-deny policy)", " (aucune politique de refus par défaut)")},
       Part{keys, "keys"},
       Part{!keys || rules.keys->allowed_stores.empty() || !rules.keys->providers.empty(), "keys.providers"},
       Part{!keys || std::ranges::none_of(rules.keys->providers, IsAnywhere), "keys.providers.addresses"},
@@ -55,9 +55,9 @@ api::Condition FullyDeclared(const api::SovereignRegion& region) {
     if (!part.declared) open += (open.empty() ? "" : ", ") + part.field;
   if (open.empty())
     return {kFullyDeclared, "True", "Declared",
-            Say(language, "the spec leaves nothing unrestricted", "la spec ne laisse rien ouvert")};
+            Say(language, "the spec leaves nothing unrestricted", "la spec ne laisse rien sans restriction")};
   return {kFullyDeclared, "False", "LeftOpen",
-          Say(language, "the spec leaves unrestricted: {}", "la spec laisse ouvert : {}", open)};
+          Say(language, "the spec leaves unrestricted: {}", "la spec laisse sans restriction : {}", open)};
 }
 
 }  // namespace rempart::perimeter

@@ -168,9 +168,9 @@ Status GateReconciler::Write(const api::SovereignRegion& region, const GatePlan:
        "PolicyRestored",
        "Restore",
        write.create ? api::Say(region.rules.language, "{} {} was deleted by hand and has been restored",
-                               "{} {} a été supprimé à la main, et remis en place", resource.kind, write.name)
+                               "{} {} a été supprimé à la main, puis restauré", resource.kind, write.name)
                     : api::Say(region.rules.language, "{} {} was changed by hand and has been reverted",
-                               "{} {} a été modifié à la main, et remis en état", resource.kind, write.name),
+                               "{} {} a été modifié à la main, puis rétabli", resource.kind, write.name),
        kube::ObjectRef{resource.ApiVersion(), std::string(resource.kind), "", write.name, stored->meta.uid}});
   return {};
 }

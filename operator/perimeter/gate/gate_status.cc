@@ -51,25 +51,23 @@ std::string Describe(Language language, const ProbeProblem& problem) {
   switch (problem.kind) {
     case ProbeProblem::Kind::kGotIn:
       return Say(language, "{}: a probe that must be denied was admitted",
-                 "{} : un objet qu'elle doit refuser est entré", problem.rule);
+                 "{} : une sonde qui devait être refusée a été admise", problem.rule);
     case ProbeProblem::Kind::kRefused:
-      return Say(language, "{}: a compliant probe was denied: {}",
-                 "{} : un objet qui respecte toutes les règles a été refusé : {}", problem.rule, said);
+      return Say(language, "{}: a compliant probe was denied: {}", "{} : une sonde conforme a été refusée : {}",
+                 problem.rule, said);
     case ProbeProblem::Kind::kNotByItsRule:
       return Say(language, "{}: its probe was denied by something else: {}",
-                 "{} : son objet a été refusé par autre chose : {}", problem.rule, said);
+                 "{} : sa sonde a été refusée par autre chose : {}", problem.rule, said);
     case ProbeProblem::Kind::kNotJudged:
       break;
   }
-  return Say(language, "{}: its probe was not evaluated: {}", "{} : son objet n'a pas été jugé : {}", problem.rule,
+  return Say(language, "{}: its probe was not evaluated: {}", "{} : sa sonde n'a pas été évaluée : {}", problem.rule,
              said);
 }
 
 // Before what may be long, and is cut.
 std::string LastHeld(Language language, const GateProof& proof) {
-  return proof.held
-             ? Say(language, "last passed at {}; ", "a tenu pour la dernière fois le {} ; ", FormatTime(*proof.held))
-             : "";
+  return proof.held ? Say(language, "last passed at {}; ", "dernier succès le {} ; ", FormatTime(*proof.held)) : "";
 }
 
 GateView Failed(Language language, const GateProof& proof) {
@@ -89,15 +87,14 @@ GateView Failed(Language language, const GateProof& proof) {
 std::string NotProbed(Language language, const GateProof& proof) {
   if (proof.not_probed.empty()) return "";
   return Say(language, "; rules that the operator cannot probe: {} (status.gate.notProbed)",
-             " ; règles qu'aucune requête de l'opérateur ne peut montrer : {} (status.gate.notProbed)",
-             proof.not_probed.size());
+             " ; règles que l'opérateur ne peut pas tester : {} (status.gate.notProbed)", proof.not_probed.size());
 }
 
 // A status that was edited may name any time, and how long ago it was need not be a Duration.
 GateView Proven(Language language, WallTime held, WallTime now, std::string message) {
   if (now >= held + kProofHolds)
     return Pending(Say(language, "the admission self-test last passed at {}",
-                       "la dernière preuve que la porte est fermée date du {}", FormatTime(held)));
+                       "le dernier succès de l'autotest d'admission date du {}", FormatTime(held)));
   return {.self_tested = {"SelfTested", "True", "Proven", std::move(message)},
           .state = State::kProven,
           .look_again = held + kProofHolds - now};
@@ -138,7 +135,7 @@ GateView NotWritten(const api::SovereignRegion& region, const std::optional<Gate
   const Language language = region.rules.language;
   GateView view{.self_tested = {"SelfTested", "False", "GateNotWritten",
                                 Say(language, "not all admission policies can be applied: {}",
-                                    "ce que la spec demande ne peut être écrit en entier : {}",
+                                    "certaines politiques d'admission ne peuvent pas être appliquées : {}",
                                     CleanText(unwritten, kRefusalBytes))},
                 .state = State::kFailed};
   if (!proof || proof->uid != region.meta.uid || proof->no_namespace ||
@@ -147,9 +144,9 @@ GateView NotWritten(const api::SovereignRegion& region, const std::optional<Gate
   if (!proof->problems.empty())
     view.self_tested.message += "; " + Failed(language, *proof).self_tested.message;
   else if (proof->held)
-    view.self_tested.message +=
-        Say(language, "; the previous policies last passed the self-test at {}",
-            " ; ce qu'il y avait avant a tenu pour la dernière fois le {}", FormatTime(*proof->held));
+    view.self_tested.message += Say(language, "; the previous policies last passed the self-test at {}",
+                                    " ; les politiques précédentes ont réussi l'autotest pour la dernière fois le {}",
+                                    FormatTime(*proof->held));
   view.status = StatusOf(*proof);
   return view;
 }
@@ -198,8 +195,8 @@ GateView ViewGate(const api::SovereignRegion& region, const std::optional<GatePr
     return NothingToProve("Paused", Say(language, "the region is paused: most rules only warn",
                                         "la région est en pause : la plupart des règles ne font qu'avertir"));
   if (mode != RegionRules::Enforcement::kEnforce) return ViewMode(region, proof, before);
-  const std::string to_be_tested =
-      Say(language, "waiting for the self-test of the admission policies", "la porte va être éprouvée");
+  const std::string to_be_tested = Say(language, "waiting for the self-test of the admission policies",
+                                       "en attente de l'autotest des politiques d'admission");
   if (!proof || proof->uid != region.meta.uid) {
     if (auto view = FromStatus(region, before, now)) return *std::move(view);
     return Pending(to_be_tested);
@@ -207,11 +204,11 @@ GateView ViewGate(const api::SovereignRegion& region, const std::optional<GatePr
   if (proof->no_namespace && proof->generation == region.meta.generation)
     return NothingToProve("NoNamespace",
                           Say(language, "the region governs no namespace: there is nothing to enforce yet",
-                              "la région ne gouverne aucun espace de noms : il n'y a encore rien à garder"));
+                              "la région ne régit aucun espace de noms : il n'y a encore rien à contrôler"));
   if (proof->generation != region.meta.generation)
-    return Pending(LastHeld(language, *proof) + Say(language,
-                                                    "waiting for the self-test of the updated admission policies",
-                                                    "la porte va être éprouvée comme elle est maintenant"));
+    return Pending(LastHeld(language, *proof) +
+                   Say(language, "waiting for the self-test of the updated admission policies",
+                       "en attente de l'autotest des politiques d'admission mises à jour"));
   GateView view;
   if (!proof->problems.empty()) {
     view = Failed(language, *proof);
@@ -220,7 +217,7 @@ GateView ViewGate(const api::SovereignRegion& region, const std::optional<GatePr
   } else {
     view = Proven(language, *proof->held, now,
                   Say(language, "at {}, {} probes were denied, each by its own rule, and {} were admitted",
-                      "le {}, {} objets ont été refusés, chacun par sa règle, et {} sont entrés",
+                      "le {}, {} sondes ont été refusées, chacune par sa règle, et {} ont été admises",
                       FormatTime(*proof->held), proof->refused, proof->admitted) +
                       NotProbed(language, *proof));
   }

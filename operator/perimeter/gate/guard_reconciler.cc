@@ -65,8 +65,9 @@ Status GuardReconciler::PatchNamespace(const api::Namespace& ns, const RegionPtr
   if (plan.labels_restored && region)
     TellRestored(
         *region,
-        api::Say(region->rules.language, "Pod Security's labels of namespace {} were changed by hand and reverted",
-                 "les étiquettes Pod Security de l'espace de noms {} ont été modifiées à la main, et remises", name),
+        api::Say(region->rules.language, "the Pod Security labels of namespace {} were changed by hand and reverted",
+                 "les étiquettes Pod Security de l'espace de noms {} ont été modifiées à la main, puis rétablies",
+                 name),
         {api::kNamespaces.ApiVersion(), std::string(api::kNamespaces.kind), "", name, ns.meta.uid});
   return {};
 }
@@ -88,9 +89,9 @@ Status GuardReconciler::WritePolicy(const std::string& ns, const api::SovereignR
     TellRestored(
         region,
         plan.create ? api::Say(region.rules.language, "NetworkPolicy {} was deleted by hand and restored",
-                               "NetworkPolicy {} a été supprimée à la main, et remise", key.ToString())
+                               "NetworkPolicy {} a été supprimée à la main, puis restaurée", key.ToString())
                     : api::Say(region.rules.language, "NetworkPolicy {} was changed by hand and reverted",
-                               "NetworkPolicy {} a été modifiée à la main, et remise", key.ToString()),
+                               "NetworkPolicy {} a été modifiée à la main, puis rétablie", key.ToString()),
         {api::kNetworkPolicies.ApiVersion(), std::string(api::kNetworkPolicies.kind), ns, key.name, stored->meta.uid});
   return {};
 }

@@ -52,13 +52,15 @@ Condition Valid(const AttestationObservation& observed, const Judged& judged) {
   if (!observed.attestation->Usable())
     return {"Valid", "False", ToString(Attested::kMalformed), observed.attestation->invalid};
   if (observed.node == nullptr) {
-    return {"Valid", "False", "NoSuchNode",
-            fmt::format("there is no node {}: it counts once there is, if it is the machine that was signed",
-                        Quoted(observed.attestation->node))};
+    return {
+        "Valid", "False", "NoSuchNode",
+        fmt::format("there is no node {}: the attestation applies once the node exists, if it is the attested machine",
+                    Quoted(observed.attestation->node))};
   }
   if (judged.region == nullptr) {
-    return {"Valid", "False", "NoAuthorities",
-            "no region takes anybody's word: name authorities in a SovereignRegion's spec.hosting.attestation"};
+    return {
+        "Valid", "False", "NoAuthorities",
+        "no region trusts an attestation authority: add authorities to a SovereignRegion's spec.hosting.attestation"};
   }
   return {"Valid", judged.verdict.holds() ? "True" : "False", ToString(judged.verdict.attested),
           api::Say(judged.region->rules.language, "by region {}: {}", "selon la région {} : {}",

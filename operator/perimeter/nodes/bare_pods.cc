@@ -85,7 +85,7 @@ Result<std::vector<PodPtr>> BarePods::On(const std::string& node, const RegionPt
     if (metadata["annotations"]["kubernetes.io/config.mirror"].exists()) return;
     auto pod = api::DecodeAnyPod(item);
     if (!pod) {
-      log::Warn("a pod cannot be read, and is not moved", {{"node", node}, {"error", pod.error()}});
+      log::Warn("cannot read a pod, so it is not evicted", {{"node", node}, {"error", pod.error()}});
       return;
     }
     if (pod->node != node || pod->ended() || !caches_.HeldTo(*pod).empty()) return;

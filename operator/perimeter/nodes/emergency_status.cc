@@ -25,13 +25,13 @@ api::Condition LossHeldCondition(const api::SovereignRegion& region, const Hold&
   const api::Language language = region.rules.language;
   if (hold.nodes == 0)
     return {kLossHeldCondition, "False", "NoneHeld",
-            api::Say(language, "no loss of nodes is held", "aucune perte de nœuds n'est retenue")};
+            api::Say(language, "no node loss awaits confirmation", "aucune perte de nœuds n'attend de confirmation")};
   return {kLossHeldCondition, "True", "LossHeld",
           api::Say(language,
-                   "a mass loss is held, so no pod is evicted from {0} lost node{1}: fix the cause, or run kubectl "
-                   "rempart confirm-loss {2}",
-                   "une perte massive est retenue, donc aucun pod n'est évincé de {0} nœud{1} perdu{1} : corrigez la "
-                   "cause, ou lancez kubectl rempart confirm-loss {2}",
+                   "a mass loss awaits confirmation, so no pod is evicted from {0} lost node{1}: fix the cause, or run "
+                   "kubectl rempart confirm-loss {2}",
+                   "une perte massive attend confirmation, donc aucun pod n'est évincé de {0} nœud{1} perdu{1} : "
+                   "corrigez la cause, ou lancez kubectl rempart confirm-loss {2}",
                    hold.nodes, hold.nodes == 1 ? "" : "s", region.meta.key.name)};
 }
 

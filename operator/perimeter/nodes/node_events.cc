@@ -44,14 +44,15 @@ class NodeEventBuilder {
     if (round_.want.unschedulable) {
       OnNode(Type::kNormal, "NodeCordoned", "Cordon",
              Say(LanguageOf(round_.want.lost_region_label),
-                 "made unschedulable: lost to region {}, whose spec.hosting.onLoss.action is Cordon",
-                 "fermé aux nouveaux pods : perdu pour la région {}, dont spec.hosting.onLoss.action est Cordon",
+                 "cordoned: no longer in region {}, whose spec.hosting.onLoss.action is Cordon",
+                 "fermé aux nouveaux pods (cordon) : n'est plus dans la région {}, dont spec.hosting.onLoss.action est "
+                 "Cordon",
                  round_.want.lost_region_label),
              {});
     } else {
       OnNode(Type::kNormal, "NodeUncordoned", "Uncordon",
-             Say(LanguageOf(round_.node.lost_region_label), "made schedulable again: the reason for its cordon is gone",
-                 "rouvert aux pods : la raison de sa fermeture a disparu"),
+             Say(LanguageOf(round_.node.lost_region_label), "uncordoned: the reason for its cordon is gone",
+                 "rouvert aux pods (uncordon) : la raison de sa fermeture a disparu"),
              {});
     }
   }

@@ -54,7 +54,7 @@ NodeReconciler::NodeReconciler(cache::Caches& caches, kube::Api& api, kube::Even
       book_(book),
       bare_pods_(bare_pods) {
   const std::string name = "rempart_evictions_total",
-                    help = "Pods moved off nodes that lost their qualification, by how it went.";
+                    help = "Pods evicted from nodes that lost their qualification, by outcome.";
   evicted_ = metrics.GetCounter(name, help, {{"outcome", "evicted"}});
   forced_ = metrics.GetCounter(name, help, {{"outcome", "deleted_after_deadline"}});
   refused_ = metrics.GetCounter(name, help, {{"outcome", "held_by_budget"}});
@@ -267,7 +267,7 @@ Status NodeReconciler::WriteNode(const NodePlan& plan, kube::ReconcileContext& c
 }
 
 void NodeReconciler::TellRefused(const api::Node& node, const Error& error) {
-  log::Error("the API server refuses a change of the node; pods are evicted all the same",
+  log::Error("the API server rejects the node update; pods are evicted anyway",
              {{"node", node.meta.key.name}, {"error", error}});
   events_.Record({{api::kNodes.ApiVersion(), std::string(api::kNodes.kind), "", node.meta.key.name, node.meta.uid},
                   kube::Event::Type::kWarning,
@@ -283,8 +283,7 @@ void NodeReconciler::MeasureExpiry(const std::string& node, std::optional<WallTi
   const std::string name = "rempart_attestation_expiry_timestamp_seconds";
   if (until) {
     metrics_
-        .GetGauge(name, "Until when the node is attested, in seconds since the epoch; also once that has passed.",
-                  {{"node", node}})
+        .GetGauge(name, "When the node's attestation expires or expired, in seconds since the epoch.", {{"node", node}})
         .Set(std::chrono::duration<double>(until->time_since_epoch()).count());
   } else {
     metrics_.RemoveGauge(name, {{"node", node}});
@@ -331,10 +330,10 @@ Result<kube::Outcome> NodeReconciler::EvictAll(const NodePlan& plan, kube::Recon
     Error& error = done.error();
     if (error.kind == ErrorKind::kCancelled) return Fail(std::move(error));
     failed_.Add();
-    log::Error("a pod cannot be moved off the node, trying again", {{"pod", eviction.pod->meta.key.ToString()},
-                                                                    {"node", context.key().name},
-                                                                    {"forced", eviction.force},
-                                                                    {"error", error}});
+    log::Error("cannot evict a pod from the node, trying again", {{"pod", eviction.pod->meta.key.ToString()},
+                                                                  {"node", context.key().name},
+                                                                  {"forced", eviction.force},
+                                                                  {"error", error}});
     if (error.http_status == 429) {  // too much is asked of it already
       look_again = std::max<Duration>(kRetry, error.retry_after.value_or(std::chrono::milliseconds(0)));
       break;

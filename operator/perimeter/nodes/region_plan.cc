@@ -118,40 +118,41 @@ std::string PodsOutside(const Facts& facts) {
       LeftOutside(facts) == 0
           ? ""
           : Say(language, "{} on nodes outside it, without its node selector; moved once spec.enforcement is Enforce",
-                "{} sur des nœuds hors d'elle, sans son sélecteur de nœud ; déplacement dès que spec.enforcement est "
+                "{} sur des nœuds extérieurs, sans son sélecteur de nœud ; déplacement dès que spec.enforcement est "
                 "Enforce",
                 Count(language, LeftOutside(facts), {"pod of its namespaces runs", "pods of its namespaces run"},
                       {"pod de ses espaces de noms", "pods de ses espaces de noms"}));
   if (MovedFromOutside(facts) == 0) return left;
   const std::string pods =
       (left.empty() ? "" : left + (language == Language::kFrench ? " ; " : "; ")) +
-      Count(language, MovedFromOutside(facts), {"pod of the region sits", "pods of the region sit"},
+      Count(language, MovedFromOutside(facts), {"pod of the region runs", "pods of the region run"},
             {"pod de la région", "pods de la région"});
   if (facts.hold.nodes > 0 || facts.region.pause)
-    return Say(language, "{} on nodes outside it", "{} sur des nœuds hors d'elle", pods);
+    return Say(language, "{} on nodes outside it", "{} sur des nœuds extérieurs", pods);
   if (facts.region.on_loss == SovereignRegion::OnLoss::kCordon)
     return Say(language, "{} on nodes outside it; left there (spec.hosting.onLoss.action: Cordon)",
-               "{} sur des nœuds hors d'elle ; rien n'y est fait (spec.hosting.onLoss.action : Cordon)", pods);
+               "{} sur des nœuds extérieurs ; aucune éviction (spec.hosting.onLoss.action : Cordon)", pods);
   return Say(language, "{} on nodes outside it; evicted {} after the loss, by force after {}",
-             "{} sur des nœuds hors d'elle ; éviction {} après la perte, de force après {}", pods,
+             "{} sur des nœuds extérieurs ; éviction {} après la perte, de force après {}", pods,
              FormatDuration(facts.region.grace_period), FormatDuration(facts.region.deadline));
 }
 
 std::string Unguarded(Language language, const WriteFailures::View& unwritten) {
   return Say(language, "managed objects in {} of the region cannot be written: {}",
-             "ce qui est tenu dans {} de la région ne peut être écrit : {}",
+             "impossible d'écrire les objets gérés dans {} de la région : {}",
              Count(language, unwritten.namespaces, {"namespace", "namespaces"}, {"espace de noms", "espaces de noms"}),
              CleanText(unwritten.first, kConditionMessage / 2));
 }
 
 std::string DeletionMessage(Language language, const RegionObservation& observed) {
   if (observed.user_count > 0)
-    return Say(language, "deletion waits: {}; delete each, or move it to another region",
-               "la suppression attend : {} ; supprimez chacune, ou changez-la de région", UsedBy(language, observed));
+    return Say(language, "deletion is blocked: {}; delete each, or move it to another region",
+               "la suppression est bloquée : {} ; supprimez chacune, ou changez-la de région",
+               UsedBy(language, observed));
   if (observed.pod_count > 0) {
     return Say(
-        language, "deletion waits: {}: {}; delete them, or their controllers",
-        "la suppression attend : {} : {} ; supprimez-les, ou ce qui les crée",
+        language, "deletion is blocked: {}: {}; delete them, or their controllers",
+        "la suppression est bloquée : {} : {} ; supprimez-les, ou supprimez leurs contrôleurs",
         Count(language, observed.pod_count, {"pod of the region is still there", "pods of the region are still there"},
               {"pod de la région est encore là", "pods de la région sont encore là"}),
         Some(language, observed.pods, observed.pod_count));
@@ -222,15 +223,17 @@ Condition Ready(const Facts& facts) {
   if (auto unreliable = UnreliableLabels(facts)) return *std::move(unreliable);
   if (facts.gate.state == GateView::State::kFailed)
     return {"Ready", "False", facts.gate.self_tested.reason,
-            Say(language, "admission policies: {}", "la porte : {}", facts.gate.self_tested.message) + and_pods};
+            Say(language, "admission policies: {}", "politiques d'admission : {}", facts.gate.self_tested.message) +
+                and_pods};
   if (observed.unwritten.namespaces > 0)
     return {"Ready", "False", "GuardsNotWritten", Unguarded(language, observed.unwritten) + and_pods};
   if (view.qualified.empty() && !view.claimed_by_older.empty()) {
     return {"Ready", "False", "ClaimedByOlderRegion",
-            Say(language, "{} the region, but older regions have {}: {}; let only one of them declare a location{}",
-                "{} à la région, mais des régions plus anciennes {} : {} ; qu'une seule déclare un emplacement{}",
+            Say(language, "{} the region, but older regions have {}: {}; declare each location in only one region{}",
+                "{} à la région, mais des régions plus anciennes {} : {} ; ne déclarez chaque emplacement que dans une "
+                "seule région{}",
                 Count(language, view.claimed_by_older.size(), {"node matches", "nodes match"},
-                      {"nœud répond", "nœuds répondent"}),
+                      {"nœud correspond", "nœuds correspondent"}),
                 view.claimed_by_older.size() == 1 ? Say(language, "it", "l'ont")
                                                   : Say(language, "them all", "les ont tous"),
                 OwnersOf(language, view), and_pods)};
@@ -238,7 +241,7 @@ Condition Ready(const Facts& facts) {
   if (view.qualified.empty()) {
     const std::string why =
         observed.nodes.empty()
-            ? Say(language, "the cluster has no node", "la grappe n'a aucun nœud")
+            ? Say(language, "the cluster has no node", "le cluster n'a aucun nœud")
             : Say(language, "none of {} is in the region: {}; see status.outside",
                   "aucun nœud sur {} n'est dans la région : {} ; voir status.outside",
                   language == Language::kFrench ? fmt::format("{}", observed.nodes.size())
@@ -256,7 +259,7 @@ Condition Ready(const Facts& facts) {
     message +=
         Say(language, "; {} too, but older regions have {}: {}", " ; {} aussi, mais des régions plus anciennes {} : {}",
             Count(language, view.claimed_by_older.size(), {"other matches", "others match"},
-                  {"autre y répond", "autres y répondent"}),
+                  {"autre y correspond", "autres y correspondent"}),
             view.claimed_by_older.size() == 1 ? Say(language, "it", "l'ont") : Say(language, "them", "les ont"),
             OwnersOf(language, view));
   }
@@ -291,15 +294,14 @@ Condition PodsOutsideCondition(const Facts& facts) {
   if (AnyOutside(facts)) return {kPodsOutside, "True", kPodsOutside, PodsOutside(facts)};
   return {kPodsOutside, "False", "NoneOutside",
           Say(facts.language(), "no pod of the region runs on a node outside it",
-              "aucun pod de la région ne tourne sur un nœud hors d'elle")};
+              "aucun pod de la région ne tourne sur un nœud extérieur")};
 }
 
 Condition Expiring(const Facts& facts) {
   const Language language = facts.language();
   if (facts.region.attestation.authorities.empty())
     return {kExpiring, "False", "NoAuthorities",
-            Say(language, "the region has no attestation authorities",
-                "la région ne s'en remet à personne pour ses nœuds")};
+            Say(language, "the region has no attestation authorities", "la région n'a aucune autorité d'attestation")};
   const auto& ending = facts.outlook.ending;
   if (ending.empty())
     return {kExpiring, "False", "NoneSoon",

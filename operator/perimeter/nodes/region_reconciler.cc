@@ -249,7 +249,7 @@ Result<std::uint64_t> RegionReconciler::WriteFinalizer(const api::SovereignRegio
   if (!reply) return Fail(std::move(reply.error()));
   const auto version = kube::ResourceVersionOf(reply->body);
   if (version) context.Wrote(caches_.regions, *version);
-  log::Info(present ? "finalizer added" : "finalizer taken off", {{"region", region.meta.key.name}});
+  log::Info(present ? "finalizer added" : "finalizer removed", {{"region", region.meta.key.name}});
   return version.value_or(0);
 }
 

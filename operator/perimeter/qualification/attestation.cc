@@ -49,7 +49,7 @@ struct Judging {
 };
 
 std::string AttestAgain(const NodeIdentity& node, Language language) {
-  return Say(language, "attest it anew (see kubectl rempart attest node {} --help)",
+  return Say(language, "attest it again (see kubectl rempart attest node {} --help)",
              "attestez-le de nouveau (voir kubectl rempart attest node {} --help)", node.name);
 }
 
@@ -73,13 +73,13 @@ Signers SignersNow(const OpenedAttestation& opened, const AttestationPolicy& pol
 
 std::string TooFew(const Signers& signers, const AttestationPolicy& policy) {
   const Language language = policy.language;
-  std::string text = Say(language, "{} of the {} authorities that are needed signed it",
+  std::string text = Say(language, "signed by {} of the {} required authorities",
                          "signée par {} des {} autorités nécessaires", signers.counting.size(), policy.threshold);
   if (!signers.counting.empty()) text += " (" + Names(signers.counting, language) + ")";
   if (!signers.expired.empty())
     text += Say(language, "; no longer counted: {}", " ; ne comptent plus : {}", Names(signers.expired, language));
   return text +
-         Say(language, ": have another authority sign it too", " : faites-la signer par une autre autorité encore");
+         Say(language, ": have another authority sign it too", " : faites-la signer par une autorité supplémentaire");
 }
 
 std::string Untrusted(const AttestationPolicy& policy) {
@@ -87,11 +87,12 @@ std::string Untrusted(const AttestationPolicy& policy) {
   names.reserve(policy.authorities.size());
   for (const Authority& authority : policy.authorities) names.push_back(authority.name);
   if (names.empty())
-    return Say(policy.language,
-               "the region names nobody in spec.hosting.attestation.authorities who could have signed it",
-               "la région ne nomme personne dans spec.hosting.attestation.authorities qui aurait pu la signer");
-  return Say(policy.language, "none of the region's authorities signed it: have one of these do so: {}",
-             "aucune autorité de la région ne l'a signée : faites-le faire par l'une de celles-ci : {}",
+    return Say(
+        policy.language,
+        "the region lists no authority in spec.hosting.attestation.authorities to verify its signature",
+        "la région ne liste aucune autorité dans spec.hosting.attestation.authorities pour vérifier sa signature");
+  return Say(policy.language, "none of the region's authorities signed it: ask one of these to sign it: {}",
+             "aucune autorité de la région ne l'a signée : faites-la signer par l'une de celles-ci : {}",
              Names(names, policy.language));
 }
 
@@ -120,8 +121,8 @@ std::string AnotherNode(const OpenedAttestation& opened, const NodeIdentity& nod
   if (statement.digest == digest) return {};
   return Say(
       language,
-      "it was made for another machine: provider id, system UUID or machine id of node {} are not those "
-      "that were signed (digest {}…, signed {}…): find out why, and {}",
+      "it was made for another machine: the provider ID, system UUID or machine ID of node {} differs from the signed "
+      "one (digest {}…, signed {}…): find out why, and {}",
       "elle a été faite pour une autre machine : l'identifiant de fournisseur, l'UUID système ou l'identifiant de "
       "machine du nœud {} ne sont pas ceux qui ont été signés (empreinte {}…, signée {}…) : cherchez pourquoi, et {}",
       Quoted(node.name), digest.substr(0, 12), statement.digest.substr(0, 12), AttestAgain(node, language));
@@ -142,10 +143,9 @@ AttestationVerdict JudgeTime(Judging judging) {
   if (now < claim.issued_at) {
     judging.verdict.look_again = claim.issued_at;
     return std::move(judging).Ends(
-        Attested::kNotYetValid,
-        Say(language, "it was issued at {}, which is still to come: wait, or set the clock right",
-            "elle est datée du {}, encore à venir : attendez, ou mettez l'horloge à l'heure",
-            FormatTime(claim.issued_at)));
+        Attested::kNotYetValid, Say(language, "it was issued at {}, which is in the future: wait, or correct the clock",
+                                    "elle est datée du {}, dans le futur : attendez, ou mettez l'horloge à l'heure",
+                                    FormatTime(claim.issued_at)));
   }
   if (now >= claim.expires_at) {
     return std::move(judging).Ends(Attested::kExpired, Say(language, "it expired at {}: {}", "elle a expiré le {} : {}",
@@ -155,7 +155,7 @@ AttestationVerdict JudgeTime(Judging judging) {
     return std::move(judging).Ends(
         Attested::kTooOld,
         Say(language, "it was issued at {}, longer ago than spec.hosting.attestation.maxAge, which is {}: {}",
-            "elle est datée du {}, depuis plus longtemps que ne l'admet spec.hosting.attestation.maxAge, {} : {}",
+            "elle est datée du {}, ce qui dépasse spec.hosting.attestation.maxAge, qui vaut {} : {}",
             FormatTime(claim.issued_at), FormatDuration(max_age), again));
   }
   // Not before it was issued: where a key of an authority ends first, its time may be short.
@@ -166,8 +166,8 @@ AttestationVerdict JudgeTime(Judging judging) {
   if (now >= warn_at) {
     judging.verdict.look_again = until;
     return std::move(judging).Ends(Attested::kExpiringSoon,
-                                   Say(language, "it holds only until {}: {}; {}",
-                                       "elle ne vaut que jusqu'au {} : {} ; {}", FormatTime(until), again, said));
+                                   Say(language, "it is valid only until {}: {}; {}",
+                                       "elle n'est valable que jusqu'au {} : {} ; {}", FormatTime(until), again, said));
   }
   judging.verdict.look_again = warn_at;
   return std::move(judging).Ends(Attested::kHolds,
@@ -290,8 +290,8 @@ AttestationVerdict TooMany(const NodeIdentity& node, std::size_t count, Language
   verdict.attested = Attested::kTooMany;
   verdict.message = CleanText(
       Say(language,
-          "{} NodeAttestations name node {}, of which at most {} are judged: delete those that are not needed",
-          "{} NodeAttestations nomment le nœud {}, dont {} au plus sont jugées : supprimez celles qui sont inutiles",
+          "{} NodeAttestations name node {}, of which at most {} are evaluated: delete those that are not needed",
+          "{} NodeAttestations nomment le nœud {}, dont {} au plus sont évaluées : supprimez celles qui sont inutiles",
           count, Quoted(node.name), kMaxAttestationsOfNode),
       kMaxMessage);
   return verdict;
@@ -313,13 +313,13 @@ AttestationVerdict Judge(std::span<const OpenedPtr> attestations, const NodeIden
         disagreeing.message.empty()) {
       disagreeing.attested = Attested::kDisagree;
       disagreeing.attestation = std::min(best->attestation, verdict.attestation);
-      disagreeing.message =
-          CleanText(Say(policy.language,
-                        "NodeAttestations {} ({}) and {} ({}) both hold and disagree: delete the one that is wrong",
-                        "les NodeAttestations {} ({}) et {} ({}) valent toutes deux et se contredisent : supprimez "
-                        "celle qui a tort",
-                        best->attestation, best->claim->country, verdict.attestation, verdict.claim->country),
-                    kMaxMessage);
+      disagreeing.message = CleanText(
+          Say(policy.language,
+              "NodeAttestations {} ({}) and {} ({}) are both valid but disagree: delete the one that is wrong",
+              "les NodeAttestations {} ({}) et {} ({}) sont toutes deux valides mais se contredisent : supprimez celle "
+              "qui est erronée",
+              best->attestation, best->claim->country, verdict.attestation, verdict.claim->country),
+          kMaxMessage);
     }
     if (!best || Better(verdict, *best)) best = std::move(verdict);
   }

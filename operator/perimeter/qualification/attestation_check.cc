@@ -35,16 +35,14 @@ Verdict CheckAttestation(const AttestationVerdict& attested, const api::Sovereig
     return Out(Outside::kAttestationsDisagree, attested.message);
   if (attested.holds()) {
     if (attested.claim->country == region.country) return {};
-    return Out(
-        Outside::kAttestedElsewhere,
-        api::Say(
-            region.rules.language,
-            "is in country \"{}\" by NodeAttestation {} ({}), spec.country is {}: correct its labels, or have it "
-            "attested anew",
-            "est dans le pays \"{}\" selon NodeAttestation {} ({}), spec.country est {} : corrigez ses étiquettes, ou "
-            "faites-le attester de nouveau",
-            attested.claim->country, attested.attestation, fmt::format("{}", fmt::join(attested.signers, ", ")),
-            region.country));
+    return Out(Outside::kAttestedElsewhere,
+               api::Say(region.rules.language,
+                        "is in country \"{}\" according to NodeAttestation {} ({}), but spec.country is {}: correct "
+                        "its labels, or attest it again",
+                        "est dans le pays \"{}\" selon NodeAttestation {} ({}), mais spec.country est {} : corrigez "
+                        "ses étiquettes, ou faites-le attester de nouveau",
+                        attested.claim->country, attested.attestation,
+                        fmt::format("{}", fmt::join(attested.signers, ", ")), region.country));
   }
   if (!region.attestation.required) return {};
   switch (attested.attested) {

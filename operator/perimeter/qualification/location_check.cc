@@ -89,9 +89,9 @@ Verdict UnknownLocation(const Node& node, const LocationList& list) {
     for (const std::string& zone : location.zones) {
       if (NearlyEqual(zone, node.topology_zone)) {
         const std::string near = Place(location.region, zone, list.language);
-        message += own ? Say(list.language, "; {} is, but values must be equal in case and blanks too",
+        message += own ? Say(list.language, "; {} is, but case and spaces must match too",
                              " ; {} l'est, mais casse et espaces comptent aussi", near)
-                       : Say(list.language, "; {} is known, but values must be equal in case and blanks too",
+                       : Say(list.language, "; {} is known, but case and spaces must match too",
                              " ; {} est connue, mais casse et espaces comptent aussi", near);
         return Out(Outside::kUnknownLocation, message);
       }
@@ -141,8 +141,8 @@ Verdict ProviderFails(const Node& node, const LocationList& list, std::size_t lo
   const std::string wanted =
       PatternField(list, location) + Of(list) + " (" + Quoted(list.locations[location].provider_id_pattern) + ")";
   if (node.provider_id.empty())
-    return Out(Outside::kProviderMissing, Say(list.language, "spec.providerID is not set, {} asks for it",
-                                              "spec.providerID manque, {} le demande", wanted));
+    return Out(Outside::kProviderMissing, Say(list.language, "spec.providerID is not set, but {} requires it",
+                                              "spec.providerID manque, mais {} l'exige", wanted));
   return Out(Outside::kProviderMismatch,
              Say(list.language, "spec.providerID {} does not match {}", "spec.providerID {} ne correspond pas à {}",
                  Quoted(node.provider_id), wanted));
@@ -160,8 +160,8 @@ std::string PatternProblem(const LocationList& list) {
     }
     const auto compiled = Compiled(pattern);
     if (!compiled->re.ok()) {
-      return fmt::format("{}: {} is no regular expression ({}): correct it (RE2 syntax)", PatternField(list, i),
-                         Quoted(pattern), CleanText(compiled->re.error(), kMaxReason));
+      return fmt::format("{}: {} is not a valid regular expression ({}): correct it (RE2 syntax)",
+                         PatternField(list, i), Quoted(pattern), CleanText(compiled->re.error(), kMaxReason));
     }
   }
   return {};
@@ -173,7 +173,7 @@ Verdict CheckLabels(const Node& node, api::Language language) {
     if (value->empty()) {
       return Out(Outside::kNoLocation,
                  Say(language, "label {} is not set: let the cloud controller or an admin set it",
-                     "l'étiquette {} manque : au contrôleur du fournisseur ou à un administrateur de la poser", label));
+                     "l'étiquette {} manque : le contrôleur cloud ou un administrateur doit la définir", label));
     }
   }
   const auto disagree = [language](std::string_view label, std::string_view value, std::string_view old_label,
@@ -199,8 +199,8 @@ Located Locate(const Node& node, std::string_view country, const LocationList& l
         Out(Outside::kOtherCountry,
             Say(list.language,
                 "{} is declared in {} and in {}{}: give these locations provider id patterns that exclude each other",
-                "{} est déclarée en {} et en {}{} : donnez à ces lieux des motifs d'identifiant de fournisseur qui "
-                "s'excluent",
+                "{} est déclarée en {} et en {}{} : donnez à ces emplacements des motifs d'identifiant de fournisseur "
+                "qui s'excluent",
                 PlaceOf(node, list.language), country, found.other_country->country, By(list)))};
   }
   if (found.provider_fails && !found.other_agrees) return {ProviderFails(node, list, *found.provider_fails)};

@@ -9,9 +9,9 @@ namespace rempart::perimeter {
 
 struct QualificationMemory {
   explicit QualificationMemory(const cache::Services& services)
-      : book(services.metrics.GetCounter("rempart_attestations_verified_total",
-                                         "Envelopes of NodeAttestations whose signatures were tried with a region's "
-                                         "keys.")),
+      : book(services.metrics.GetCounter(
+            "rempart_attestations_verified_total",
+            "NodeAttestation envelopes whose signatures were checked against a region's keys.")),
         region_nodes(services.caches, services.clock, book) {}
 
   AttestationBook book;

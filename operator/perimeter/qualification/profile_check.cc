@@ -30,10 +30,10 @@ std::string Sentence(const std::string& note) { return note.empty() ? "" : ". " 
 Verdict Unconfirmed(const Node& node, const HostingProfile& profile, const api::Location& at, Language language) {
   return Out(Outside::kUnconfirmedLocation,
              Say(language,
-                 "zone {} of region {} is not confirmed by {}: where you know that it is in {}, declare it in "
+                 "zone {} of region {} is not confirmed by {}: if you know that it is in {}, declare it in "
                  "spec.hosting.locations{}",
-                 "la zone {} de la région {} n'est pas confirmée par {} : si vous la savez en {}, déclarez-la dans "
-                 "spec.hosting.locations{}",
+                 "la zone {} de la région {} n'est pas confirmée par {} : si vous savez qu'elle est en {}, déclarez-la "
+                 "dans spec.hosting.locations{}",
                  Quoted(node.topology_zone), Quoted(node.topology_region), Named(profile), at.country,
                  at.note.empty() ? "" : " (" + at.note + ")"));
 }
@@ -42,20 +42,21 @@ Verdict CheckNodeLabel(const Node& node, const HostingProfile& profile, const Ho
                        Language language) {
   const auto label = std::ranges::find(node.location_labels, wanted.key, &api::Label::key);
   if (label == node.location_labels.end()) {
-    return Out(
-        Outside::kNodeLabelMissing,
-        Say(language, "label {} is not set, {} asks for it: let the provider's cloud controller set it, or an admin{}",
-            "l'étiquette {} manque, {} le demande : au contrôleur du fournisseur ou à un administrateur de la poser{}",
-            wanted.key, Named(profile),
-            node.more_location_labels
-                ? Say(language, "; only the first {} labels of its kind are looked at",
-                      " ; seules les {} premières étiquettes de ce genre sont regardées", api::kMaxLocationLabels)
-                : ""));
+    return Out(Outside::kNodeLabelMissing,
+               Say(language,
+                   "label {} is not set, but {} requires it: let the provider's cloud controller or an admin set it{}",
+                   "l'étiquette {} manque, mais {} l'exige : le contrôleur cloud du fournisseur ou un administrateur "
+                   "doit la définir{}",
+                   wanted.key, Named(profile),
+                   node.more_location_labels
+                       ? Say(language, "; only the first {} labels of its kind are read",
+                             " ; seules les {} premières étiquettes de ce type sont lues", api::kMaxLocationLabels)
+                       : ""));
   }
   const auto& values = wanted.values;
   if (values.empty() || std::ranges::find(values, label->value) != values.end()) return {};
   return Out(Outside::kNodeLabelMismatch,
-             Say(language, "label {} is {}, {} asks for {}", "l'étiquette {} vaut {}, {} demande {}", wanted.key,
+             Say(language, "label {} is {}, but {} requires {}", "l'étiquette {} vaut {}, mais {} exige {}", wanted.key,
                  Quoted(label->value), Named(profile),
                  fmt::format("{}", fmt::join(values, language == Language::kFrench ? " ou " : " or "))));
 }

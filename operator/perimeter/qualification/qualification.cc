@@ -67,17 +67,18 @@ Verdict CheckConfirmed(const Node& node, const SovereignRegion& region) {
   const std::string& name = region.meta.key.name;
   if (!AwaitsConfirmation(node, region) || node.region_label == name || node.lost_region_label == name) return {};
   if (!node.HasTaint(api::kUnconfirmedTaint))
-    return Out(Outside::kNotConfirmed,
-               Say(region.rules.language,
-                   "only its own kubelet says where it is: the cloud's controller has yet to take the taint {} off",
-                   "seul son propre kubelet dit où il est : le contrôleur du nuage doit encore ôter la marque {}",
-                   api::kAwaitsCloudTaint));
+    return Out(
+        Outside::kNotConfirmed,
+        Say(region.rules.language,
+            "only its own kubelet reports its location: the cloud controller has not removed the taint {} yet",
+            "seul son propre kubelet indique son emplacement : le contrôleur cloud n'a pas encore retiré le taint {}",
+            api::kAwaitsCloudTaint));
   return Out(Outside::kNotConfirmed,
              Say(region.rules.language,
-                 "where it is, only its own kubelet says: once that is checked, let one of spec.access.nodeIdentity "
-                 "confirm it: kubectl taint node {} {}-",
-                 "son emplacement n'est connu que par son propre kubelet : une fois vérifié, à l'un de "
-                 "spec.access.nodeIdentity de le confirmer : kubectl taint node {} {}-",
+                 "only its own kubelet reports its location: check it, then confirm it as a user in "
+                 "spec.access.nodeIdentity: kubectl taint node {} {}-",
+                 "seul son propre kubelet indique son emplacement : vérifiez-le, puis confirmez-le avec un utilisateur "
+                 "de spec.access.nodeIdentity : kubectl taint node {} {}-",
                  node.meta.key.name, api::kUnconfirmedTaint));
 }
 
@@ -191,7 +192,7 @@ std::string WhyNot(const Node& node, const SovereignRegion& region, const Region
   if (claim != nullptr)
     return Say(region.rules.language, "region {}, which is older, claims the node",
                "la région {}, plus ancienne, revendique le nœud", claim->meta.key.name);
-  return Say(region.rules.language, "the region gives its nodes up", "la région abandonne ses nœuds");
+  return Say(region.rules.language, "the region is releasing its nodes", "la région libère ses nœuds");
 }
 
 bool ClaimsAny(std::string_view region, const std::vector<RegionPtr>& claimants, const std::vector<NodePtr>& nodes,
@@ -223,8 +224,9 @@ RegionView ViewOf(const SovereignRegion& region, const std::vector<RegionPtr>& c
       view.claimed_by_older.push_back(
           {node->meta.key.name, "ClaimedByOlderRegion",
            CleanText(Say(region.rules.language,
-                         "region {}, which is older, has the node: let only one of them declare its location",
-                         "la région {}, plus ancienne, a le nœud : qu'une seule déclare son emplacement",
+                         "region {}, which is older, has the node: declare its location in only one region",
+                         "la région {}, plus ancienne, possède le nœud : ne déclarez son emplacement que dans une "
+                         "seule région",
                          owner->meta.key.name),
                      kMaxMessage),
            owner->meta.key.name});

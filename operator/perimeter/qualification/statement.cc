@@ -48,7 +48,8 @@ bool IsLine(std::string_view text) {
 
 const TextRule kStatementTypeRule{[](std::string_view text) { return text == kStatementType; }, kStatementType};
 const TextRule kPredicateTypeRule{[](std::string_view text) { return text == kHostingPredicate; }, kHostingPredicate};
-const TextRule kLineRule{IsLine, "one line of 1 to 256 bytes, without blanks at its ends or invisible characters"};
+const TextRule kLineRule{IsLine,
+                         "one line of 1 to 256 bytes, without leading or trailing spaces or invisible characters"};
 const TextRule kDigestRule{IsSha256Hex, "a SHA-256 in 64 lower-case hex digits"};
 const TextRule kTimeRule{[](std::string_view text) {
                            const auto time = ParseTime(text);
@@ -121,8 +122,8 @@ Result<std::string> NodeDigest(const NodeIdentity& node) {
   for (const auto& [field, id] : {std::pair{"systemUUID", &node.system_uuid}, {"machineID", &node.machine_id}}) {
     if (id->empty()) {
       return Fail(Error::Invalid(
-          fmt::format("status.nodeInfo.{}: is empty, so that nothing can be bound to this machine: give the machine a "
-                      "{} of its own, and restart its kubelet",
+          fmt::format("status.nodeInfo.{}: is empty, so an attestation cannot identify this machine: give the machine "
+                      "a {} of its own, and restart its kubelet",
                       field, field == std::string_view("machineID") ? "/etc/machine-id" : "system UUID (SMBIOS)")));
     }
   }

@@ -220,13 +220,13 @@ def test_preview_reads_values_manifests_and_profiles(live: LiveRegion) -> None:
     assert "Nothing would be denied or evicted" in preview(live.values, status=0)
     assert "StatefulSet rempart-system/rempart-keys" in preview(*render(values=mistyped(live)))
     one_zone = preview(edited(*LOCATION[2:], "zones", to=ZONES[:2]))
-    assert f"{PARIS[2]}:" in one_zone and f"{PARIS[0]}:" not in one_zone and "held" not in one_zone
+    assert f"{PARIS[2]}:" in one_zone and f"{PARIS[0]}:" not in one_zone and "mass loss" not in one_zone
     assert "RP-303" in preview(edited("images", "released", to=[]))
     assert "would leave the region: acme" in preview(edited("exemptNamespaces", to=["acme"]))
     assert "may block traffic" in preview(edited("network", "egress", to=[]))
     assert "would stop enforcing" in preview(edited("enforcement", to=REMOVED))
     assert "did you mean images" in preview(edited("imges", to={}), status=2)
-    assert "would be held" in preview(with_value(live.api.get("HostingProfile", "own"), ("spec", "expires"), "2020-01-01T00:00:00Z"))
+    assert "this mass loss" in preview(with_value(live.api.get("HostingProfile", "own"), ("spec", "expires"), "2020-01-01T00:00:00Z"))
     assert live.region()["metadata"]["generation"] == generation
 
 

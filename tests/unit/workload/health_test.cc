@@ -106,7 +106,7 @@ INSTANTIATE_TEST_SUITE_P(
         PlacedCase{"too few zones",
                    {kA, kC},
                    "False TooFewZones",
-                   "spec.placement.minZones is 2, and the pods sit in 1 zone",
+                   "spec.placement.minZones is 2, and the pods run in 1 zone",
                    true,
                    2},
         PlacedCase{"fewer pods than zones", {kA}, "True OnQualifiedNodes", "", true, 2},
@@ -251,9 +251,9 @@ TEST(JudgePlaced, AdvisesARestartOnlyWhereItIsSafeAndHelps) {
   };
   using enum api::ChildKind;
   EXPECT_THAT(advice(kDeployment, "", 2), HasSubstr("(kubectl rollout restart deployment/web -n acme)"));
-  EXPECT_THAT(advice(kDeployment, "", 0), HasSubstr("any change of spec.template"));
+  EXPECT_THAT(advice(kDeployment, "", 0), HasSubstr("any change to spec.template"));
   EXPECT_THAT(advice(kDeployment, R"({"strategy":{"type":"Recreate"}})", 2), HasSubstr("delete a pod"));
-  EXPECT_THAT(advice(kStatefulSet, "", 2), HasSubstr("delete a pod that no volume holds"));
+  EXPECT_THAT(advice(kStatefulSet, "", 2), HasSubstr("delete a pod that has no volume in its zone"));
 }
 
 }  // namespace

@@ -74,7 +74,7 @@ TEST_F(InjectionTest, ImagesComeFromTheRelease) {
 // After a restart the airlock has no plan yet, so the child keeps its images.
 TEST_F(InjectionTest, WhatRunsStaysUntilThereIsAPlan) {
   Update();
-  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease: waits until a release of channel web has come through airlock"));
+  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease: waiting for a release of channel web to pass through airlock"));
   child_.emplace().release = "web-2";
   child_->image_digests = {"sha256:bb"};
   EXPECT_EQ(Inject().release, "web-2");
@@ -107,10 +107,10 @@ TEST_F(InjectionTest, AWorkloadThatChangedItsChannelKeepsWhatItRuns) {
   Update();
   child_.emplace().release = "web-2";
   workload_.update->channel = "api";
-  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease: waits until a release of channel api has come"));
+  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease: waiting for a release of channel api to pass"));
   workload_.update->channel = "web";
   workload_.update->airlock = "other";
-  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease: waits until a release of channel web has come through airlock"));
+  EXPECT_THAT(WaitsFor(), HasSubstr("WaitsForRelease: waiting for a release of channel web to pass through airlock"));
 }
 
 TEST_F(InjectionTest, ReportsWhyNoReleaseWillCome) {

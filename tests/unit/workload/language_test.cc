@@ -83,7 +83,7 @@ TEST(French, WhatBecomesOfTheChild) {
   const auto restored = Play(edited, in_step.applied, test::Succeed(good));
   ASSERT_EQ(restored.result.events.size(), 1u);
   ExpectFrench(restored.result);
-  EXPECT_EQ(restored.result.events[0].note, "Deployment acme/web a été modifié à la main, et remis en état");
+  EXPECT_EQ(restored.result.events[0].note, "Deployment acme/web a été modifié à la main, puis rétabli");
 
   auto deleted = in_step.observed;
   deleted.child = nullptr;

@@ -136,15 +136,15 @@ INSTANTIATE_TEST_SUITE_P(
         Case{"every term impossible",
              WithTerms("[" + Term(kZone, "In", R"(["de-fra-1"])") + "," + Term(kPlace, "DoesNotExist", "[]") + "]"),
              {kTerms},
-             "term 1 asks for \"topology.kubernetes.io/region\" DoesNotExist"},
-        Case{"only an empty term", WithTerms("[{}]"), {kTerms}, "states nothing"},
+             "term 1 requires \"topology.kubernetes.io/region\" DoesNotExist"},
+        Case{"only an empty term", WithTerms("[{}]"), {kTerms}, "is empty"},
         Case{"no term", WithTerms("[]"), {kTerms}, "at least one term"},
         Case{"term impossible with the node selector",
              R"({"spec":{"nodeSelector":{"topology.kubernetes.io/zone":"fr-par-1"},"affinity":{"nodeAffinity":
              {"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"topology.kubernetes.io/zone",
              "operator":"In","values":["fr-par-2"]}]}]}}}}})",
              {kTerms},
-             "which no place that is left meets together"},
+             "which no remaining location meets together"},
         Case{"expressions of a term that contradict",
              WithTerms(R"([{"matchExpressions":[
              {"key":"topology.kubernetes.io/region","operator":"In","values":["fr-lyo"]},

@@ -43,7 +43,7 @@ TEST(PlanStatusEvents, RestoredAdoptedAndMadeAnew) {
         .result;
   };
   EXPECT_THAT(told("spec.replicas (set by kubectl)").events.at(0).note,
-              HasSubstr("put back: spec.replicas (set by kubectl)"));
+              HasSubstr("reverted: spec.replicas (set by kubectl)"));
   EXPECT_THAT(EventsOf(told("")), IsEmpty()) << "others set what is left to them";
   EXPECT_THAT(EventsOf(Play(edited, in_step.applied, FailWith(Error::Transient("x"))).result), IsEmpty())
       << "not put back yet";

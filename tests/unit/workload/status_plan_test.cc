@@ -246,8 +246,7 @@ TEST(PlanStatus, ErrorsOfTheServer) {
       {"selector",
        Error::Invalid("Deployment.apps \"web\" is invalid: spec.selector: Invalid value: {…}: field is immutable"),
        stuck.c_str(),
-       "or create a workload of another name. The server said: "
-       "Deployment.apps \"web\" is invalid: spec.selector",
+       "or create a workload with another name. The server said: Deployment.apps \"web\" is invalid: spec.selector",
        Duration::max()},
       {"stateful set",
        Error::Invalid("StatefulSet.apps \"web\" is invalid: spec: Forbidden: updates to statefulset spec for fields "
@@ -257,8 +256,8 @@ TEST(PlanStatus, ErrorsOfTheServer) {
        refused.c_str(), "Required value", minutes(5)},
       {"denied", Error::Denied("deployments.apps is forbidden: exceeded quota"),
        "False ChildForbidden, True OnQualifiedNodes, False Stalled, True ChildForbidden", "exceeded quota", minutes(1)},
-      {"not a word of ours in another kind of error", Error::Transient("field is immutable"), again.c_str(),
-       "tried again", std::nullopt},
+      {"not a word of ours in another kind of error", Error::Transient("field is immutable"), again.c_str(), "retrying",
+       std::nullopt},
       {"transient", Error::Transient("connection reset"), again.c_str(), "connection reset", std::nullopt},
       {"conflict", Error::Conflict("the object has been modified"), again.c_str(), "modified", std::nullopt},
       {"not found", Error::NotFound("namespaces \"acme\" not found"), again.c_str(), "not found", minutes(1)},

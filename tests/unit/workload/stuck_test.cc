@@ -57,7 +57,7 @@ std::function<void(WorkloadObservation&)> Refused(bool stands) {
     o.trial = {.refusal = kRule, .stands = stands};
   };
 }
-const char* const kFor = "the API server refuses its pods: RP-301 spec.containers[*].image: docker.io/evil";
+const char* const kFor = "the API server rejects its pods: RP-301 spec.containers[*].image: docker.io/evil";
 const char* const kFailing = "False ChildFailing, Unknown NoPods, True ChildFailing, False NotStalled";
 const char* const kStuck = "False ChildFailing, Unknown NoPods, False Stalled, True PodsRefused";
 
@@ -123,7 +123,7 @@ INSTANTIATE_TEST_SUITE_P(
                ChangeChild(o, [](auto& c) { c.refused = "old news"; });
                o.trial = {.taken_again = true};
              },
-             "False RollingOut, Unknown NoPods, True RollingOut, False NotStalled", "would take its pods again"},
+             "False RollingOut, Unknown NoPods, True RollingOut, False NotStalled", "would admit its pods again"},
         Case{"outside and refused", Kind::kStatefulSet,
              [](auto& o) {
                Refused(false)(o);

@@ -401,7 +401,7 @@ TEST(PlanChild, WhatIsNotOursIsNeverTakenOverUnasked) {
          c.controller_uid = "x-1";
          c.labelled = true;
        },
-       Do::kNothing, "NameTaken", "none", "never taken over"},
+       Do::kNothing, "NameTaken", "none", "so it cannot be adopted"},
       {"another's", [](auto& c) { c.controller_uid = "x-1"; }, Do::kNothing, "NameTaken", "none",
        "controlled by another object (uid x-1)"},
       {"another's, with the annotation",
@@ -409,7 +409,7 @@ TEST(PlanChild, WhatIsNotOursIsNeverTakenOverUnasked) {
          c.controller_uid = "x-1";
          c.adopt = true;
        },
-       Do::kNothing, "NameTaken", "none", "never taken over"},
+       Do::kNothing, "NameTaken", "none", "so it cannot be adopted"},
       {"an earlier workload's",
        [](auto& c) {
          c.controller_uid = "old";

@@ -437,7 +437,7 @@ TEST_F(WorkloadReconcilerTest, AsksAboutPodsThatAreRefusedAndSaysWhatIsNew) {
   ChangedByHand(Child(), "/status", {{"observedGeneration", 9}, {"conditions", Json::array({failure})}});
   Show();
   EXPECT_EQ(Look(), kStatusOnly) << "the Deployment's own words";
-  EXPECT_TRUE(ready().ends_with("refuses its pods: exceeded quota")) << ready();
+  EXPECT_TRUE(ready().ends_with("rejects its pods: exceeded quota")) << ready();
   Show();
   EXPECT_TRUE(Look().empty());
 
@@ -452,7 +452,7 @@ TEST_F(WorkloadReconcilerTest, AsksAboutPodsThatAreRefusedAndSaysWhatIsNew) {
   };
   clock.Advance(std::chrono::seconds(3));
   EXPECT_EQ(Look(), asked_and_said);
-  EXPECT_TRUE(ready().ends_with("refuses its pods: RP-301 x")) << ready();
+  EXPECT_TRUE(ready().ends_with("rejects its pods: RP-301 x")) << ready();
   Show();
   EXPECT_TRUE(Look().empty()) << "not at each look";
   clock.Advance(std::chrono::seconds(3));

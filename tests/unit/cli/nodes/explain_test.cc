@@ -83,7 +83,7 @@ TEST(ExplainNode, WhatTheProfileSays) {
 
 TEST(ExplainNode, AProfileThatSaysNothingOfTheNode) {
   auto profile = Profile();
-  EXPECT_THAT(ExplainNode(Node("n"), {ByProfile()}), HasSubstr("  HostingProfile cloud: there is none of that name\n"));
+  EXPECT_THAT(ExplainNode(Node("n"), {ByProfile()}), HasSubstr("  HostingProfile cloud: not found\n"));
   EXPECT_THAT(cli::ExplainNode(Node("n"), {{Region()}, {profile}}, kNow), Not(HasSubstr("HostingProfile")))
       << "the region does not name it";
   profile.expires = kNow;
@@ -105,7 +105,7 @@ TEST(ExplainNode, WhatEachAttestationSays) {
   EXPECT_THAT(text, ContainsRegex("status.nodeInfo.machineID +machine\n"));
   EXPECT_THAT(text, HasSubstr("Region france (FR): outside (NotAttested): no NodeAttestation names node"));
   EXPECT_THAT(text, HasSubstr("  attestations: required, 1 of 2 authorities\n"));
-  EXPECT_THAT(text, ContainsRegex("NodeAttestation +none of this node\n"));
+  EXPECT_THAT(text, ContainsRegex("NodeAttestation +none for this node\n"));
 
   using namespace perimeter::test;
   auto good = Signed(Statement(Hosted(), perimeter::IdentityOf(node)));

@@ -47,7 +47,7 @@ TEST(FullyDeclared, NamesEachFieldThatSaysNothing) {
   EXPECT_EQ(FullyDeclared(region).status, "True");
   rules.pod_security = api::RegionRules::PodSecurity::kUnmanaged;
   rules.language = api::Language::kFrench;
-  EXPECT_EQ(FullyDeclared(region).message, "la spec laisse ouvert : podSecurity");
+  EXPECT_EQ(FullyDeclared(region).message, "la spec laisse sans restriction : podSecurity");
 }
 
 // Longer messages are cut.

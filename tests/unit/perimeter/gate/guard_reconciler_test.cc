@@ -134,10 +134,11 @@ TEST_F(GuardReconcilerTest, PutsBackWhatIsEditedOrDeletedAndTells) {
   server.StoreNamespace();
   EXPECT_THAT(Look(), ElementsAre("PATCH /api/v1/namespaces/acme"));
   EXPECT_EQ(Label("pod-security.kubernetes.io/enforce"), "restricted");
-  EXPECT_THAT(events.notes,
-              ElementsAre("GuardRestored: NetworkPolicy acme/rempart-default-deny was changed by hand and reverted",
-                          "GuardRestored: NetworkPolicy acme/rempart-default-deny was deleted by hand and restored",
-                          "GuardRestored: Pod Security's labels of namespace acme were changed by hand and reverted"));
+  EXPECT_THAT(
+      events.notes,
+      ElementsAre("GuardRestored: NetworkPolicy acme/rempart-default-deny was changed by hand and reverted",
+                  "GuardRestored: NetworkPolicy acme/rempart-default-deny was deleted by hand and restored",
+                  "GuardRestored: the Pod Security labels of namespace acme were changed by hand and reverted"));
   EXPECT_THAT(metrics.Expose(), HasSubstr("rempart_guards_restored_total 3"));
 }
 

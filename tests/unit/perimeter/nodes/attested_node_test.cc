@@ -97,7 +97,7 @@ TEST(AttestedNode, ExpiredIsOutside) {
   evidence.now = kNow + 1s;
   const Verdict verdict = Qualify(node, Asking(), evidence);
   EXPECT_EQ(verdict.outside, Outside::kAttestationExpired);
-  EXPECT_THAT(verdict.message, HasSubstr("it expired at 2026-11-22T10:23:01Z: attest it anew"));
+  EXPECT_THAT(verdict.message, HasSubstr("it expired at 2026-11-22T10:23:01Z: attest it again"));
   EXPECT_TRUE(Qualify(node, Asking(false), evidence).qualified()) << "not required: it proves nothing, costs nothing";
 }
 
@@ -106,10 +106,9 @@ TEST(AttestedNode, OneThatContradictsTheRegionIsOutsideThoughNoneIsRequired) {
   for (const bool required : {true, false}) {
     const Verdict verdict = Qualify(node, Asking(required), With(Attesting(node, Claiming("DE"))));
     EXPECT_EQ(verdict.outside, Outside::kAttestedElsewhere);
-    EXPECT_EQ(
-        verdict.message,
-        "is in country \"DE\" by NodeAttestation a (authority-0), spec.country is FR: correct its labels, or have "
-        "it attested anew");
+    EXPECT_EQ(verdict.message,
+              "is in country \"DE\" according to NodeAttestation a (authority-0), but spec.country is FR: correct its "
+              "labels, or attest it again");
     EXPECT_EQ(
         Qualify(node, Asking(required), With(Attesting(node), Attesting(node, Claiming("DE", kNow + 24h), 0, "b")))
             .outside,

@@ -124,12 +124,12 @@ INSTANTIATE_TEST_SUITE_P(
             "False NoQualifiedNode: none of 3 nodes is in the region: 2 UnknownLocation, 1 NoLocation", "False Settled",
             "False NotStalled"},
         Row{"PodsOutside", [](auto&, auto& o) { o.pods_outside = 2; },
-            "False PodsOutside: 2 pods of the region sit on nodes outside it; evicted 30s after the loss, by force "
+            "False PodsOutside: 2 pods of the region run on nodes outside it; evicted 30s after the loss, by force "
             "after 10m0s",
             "True PodsOutside", "False NotStalled"},
         Row{"OnePodOutsideAndCordon",
             [](auto& r, auto& o) { o.pods_outside = 1, r.on_loss = api::SovereignRegion::OnLoss::kCordon; },
-            "False PodsOutside: 1 pod of the region sits on nodes outside it; left there (spec.hosting.onLoss.action: "
+            "False PodsOutside: 1 pod of the region runs on nodes outside it; left there (spec.hosting.onLoss.action: "
             "Cordon)",
             "False Settled", "True PodsOutside"},
         Row{"PodsThatNothingHoldsOutside", [](auto&, auto& o) { o.bare_outside = 1; },
@@ -141,10 +141,10 @@ INSTANTIATE_TEST_SUITE_P(
             [](auto& r, auto& o) {
               r.rules.enforcement = api::RegionRules::Enforcement::kEnforce, o.bare_outside = 1, o.pods_outside = 1;
             },
-            "False PodsOutside: 2 pods of the region sit on nodes outside it; evicted 30s after the loss",
+            "False PodsOutside: 2 pods of the region run on nodes outside it; evicted 30s after the loss",
             "True PodsOutside", "False NotStalled"},
         Row{"AllLostWithPodsLeft", [](auto&, auto& o) { o.nodes = Ptrs(Frankfurt("a")), o.pods_outside = 4; },
-            "False NoQualifiedNode: 4 pods of the region sit", "True PodsOutside", "False NotStalled"},
+            "False NoQualifiedNode: 4 pods of the region run", "True PodsOutside", "False NotStalled"},
         Row{"InvalidSpec",
             [](auto& r, auto& o) { r.invalid = "spec.country: \"France\" is no code: write FR", o.pods_outside = 1; },
             "False InvalidSpec: spec.country: \"France\" is no code: write FR; until then no node qualifies, 3 nodes "
@@ -169,15 +169,15 @@ INSTANTIATE_TEST_SUITE_P(
             },
             "True Qualified: 3 nodes are in the region", "False Settled", "False NotStalled"},
         Row{"DeletedInUse", [](auto& r, auto&) { r.meta.deleting = true; },
-            "False Deleting: deletion waits: 1 workload uses the region: acme/web; delete each, or move it to another "
-            "region",
+            "False Deleting: deletion is blocked: 1 workload uses the region: acme/web; delete each, or move it to "
+            "another region",
             "True Deleting", "True InUse: acme/web"},
         Row{"DeletedWithPodsLeft",
             [](auto& r, auto& o) {
               r.meta.deleting = true, o.users.clear(), o.user_count = 0, o.pods = {"acme/web-1"}, o.pod_count = 1;
             },
-            "False Deleting: deletion waits: 1 pod of the region is still there: acme/web-1; delete them, or their "
-            "controllers",
+            "False Deleting: deletion is blocked: 1 pod of the region is still there: acme/web-1; delete them, or "
+            "their controllers",
             "True Deleting", "True InUse: acme/web-1"},
         Row{"DeletedAndLabelsRemain",
             [](auto& r, auto& o) { r.meta.deleting = true, o.users.clear(), o.user_count = 0; },
@@ -197,7 +197,7 @@ INSTANTIATE_TEST_SUITE_P(
             "False ProfileDefunct: HostingProfile cloud (The Cloud) is defunct since 2020", "False Settled",
             "True ProfileDefunct: HostingProfile cloud (The Cloud) is defunct since 2020"},
         Row{"DefunctProfileAndPodsLeft", [](auto& r, auto& o) { WithProfile(kDefunct)(r, o), o.pods_outside = 2; },
-            "False ProfileDefunct: 2 pods of the region sit on nodes outside it; evicted 30s after the loss",
+            "False ProfileDefunct: 2 pods of the region run on nodes outside it; evicted 30s after the loss",
             "False Settled", "True ProfileDefunct"},
         Row{"ExpiredProfile", WithProfile([](auto& p) { p.expires = kNow; }),
             "False ProfileExpired: HostingProfile cloud expired at 2026-11-22T10:23:00Z", "False Settled",

@@ -52,10 +52,9 @@ TEST(Attestation, ACopyIsWorthless) {
   node.system_uuid.back() = '3';
   const AttestationVerdict verdict = Judged(attestation, Policy(), kNow, node);
   EXPECT_EQ(verdict.attested, Attested::kWrongNode);
-  EXPECT_TRUE(
-      verdict.message.starts_with("NodeAttestation attestation-of-fr-par-1: it was made for another machine: provider "
-                                  "id, system UUID or machine id "
-                                  "of node \"fr-par-1\" are not those that were signed (digest "))
+  EXPECT_TRUE(verdict.message.starts_with(
+      "NodeAttestation attestation-of-fr-par-1: it was made for another machine: the provider ID, system UUID or "
+      "machine ID of node \"fr-par-1\" differs from the signed one (digest "))
       << verdict.message;
   EXPECT_FALSE(verdict.claim);
   EXPECT_FALSE(verdict.Admits(Policy()));
@@ -74,10 +73,9 @@ TEST(Attestation, NamesMustAgree) {
   auto pointed = Signed(Statement(), {0}, "fr-par-2");
   AttestationVerdict verdict = Judged(pointed, Policy(), kNow, Machine("fr-par-2"));
   EXPECT_EQ(verdict.attested, Attested::kWrongNode);
-  EXPECT_EQ(
-      verdict.message,
-      "NodeAttestation attestation-of-fr-par-2: the signed statement names node \"fr-par-1\", this is \"fr-par-2\": "
-      "attest it anew (see kubectl rempart attest node fr-par-2 --help)");
+  EXPECT_EQ(verdict.message,
+            "NodeAttestation attestation-of-fr-par-2: the signed statement names node \"fr-par-1\", this is "
+            "\"fr-par-2\": attest it again (see kubectl rempart attest node fr-par-2 --help)");
   verdict = Judged(pointed);
   EXPECT_EQ(verdict.attested, Attested::kWrongNode);
   EXPECT_TRUE(verdict.message.starts_with(
@@ -119,11 +117,11 @@ TEST(Attestation, WhoSignedIsWhatCounts) {
     EXPECT_EQ(verdict.claim.has_value(), c.expected == Attested::kHolds);
   }
   EXPECT_EQ(Judged(Signed(Statement(), {3}), Policy(2)).message,
-            "NodeAttestation attestation-of-fr-par-1: none of the region's authorities signed it: have one of these do "
-            "so: authority-0, authority-1");
+            "NodeAttestation attestation-of-fr-par-1: none of the region's authorities signed it: ask one of these to "
+            "sign it: authority-0, authority-1");
   EXPECT_EQ(Judged(Signed(Statement(), {1}), Policy(3, 2)).message,
-            "NodeAttestation attestation-of-fr-par-1: 1 of the 2 authorities that are needed signed it (authority-1): "
-            "have another authority sign it too");
+            "NodeAttestation attestation-of-fr-par-1: signed by 1 of the 2 required authorities (authority-1): have "
+            "another authority sign it too");
 }
 
 TEST(Attestation, OneAuthorityCountsOnce) {
@@ -141,10 +139,9 @@ TEST(Attestation, AnExpiredAuthorityDoesNotCount) {
   EXPECT_TRUE(Judged(attestation, policy, kNow + 1s - 1ns).holds());
   const AttestationVerdict verdict = Judged(attestation, policy, kNow + 1s);
   EXPECT_EQ(verdict.attested, Attested::kThresholdNotMet);
-  EXPECT_EQ(
-      verdict.message,
-      "NodeAttestation attestation-of-fr-par-1: 1 of the 2 authorities that are needed signed it (authority-0); no "
-      "longer counted: authority-1 (key valid until 2026-11-22T10:23:01Z): have another authority sign it too");
+  EXPECT_EQ(verdict.message,
+            "NodeAttestation attestation-of-fr-par-1: signed by 1 of the 2 required authorities (authority-0); no "
+            "longer counted: authority-1 (key valid until 2026-11-22T10:23:01Z): have another authority sign it too");
   policy = Policy(1);
   policy.authorities[0].valid_until = kNow;
   EXPECT_EQ(Judged(Signed(Statement()), policy).attested, Attested::kThresholdNotMet);
@@ -179,16 +176,15 @@ TEST(Attestation, ToTheNanosecond) {
   EXPECT_EQ(Judged(attestation, Policy(), expires - 1ns).look_again, expires);
   EXPECT_EQ(Judged(attestation, Policy(), expires).look_again, std::nullopt);
   EXPECT_EQ(Judged(attestation, Policy(), expires).message,
-            "NodeAttestation attestation-of-fr-par-1: it expired at 2027-01-20T10:23:00Z: attest it anew (see kubectl "
-            "rempart "
-            "attest node fr-par-1 --help)");
+            "NodeAttestation attestation-of-fr-par-1: it expired at 2027-01-20T10:23:00Z: attest it again (see kubectl "
+            "rempart attest node fr-par-1 --help)");
   EXPECT_EQ(Judged(attestation, Policy(), issued - 1s).message,
-            "NodeAttestation attestation-of-fr-par-1: it was issued at 2026-11-21T10:23:00Z, which is still to come: "
-            "wait, or set the clock right");
+            "NodeAttestation attestation-of-fr-par-1: it was issued at 2026-11-21T10:23:00Z, which is in the future: "
+            "wait, or correct the clock");
   EXPECT_TRUE(
       Judged(attestation, Policy(), expires - 1h)
-          .message.starts_with("NodeAttestation attestation-of-fr-par-1: it holds only until 2027-01-20T10:23:00Z: "
-                               "attest it anew"));
+          .message.starts_with(
+              "NodeAttestation attestation-of-fr-par-1: it is valid only until 2027-01-20T10:23:00Z: attest it again"));
 }
 
 TEST(Attestation, TheRegionsMaxAgeEndsIt) {
@@ -201,7 +197,7 @@ TEST(Attestation, TheRegionsMaxAgeEndsIt) {
   EXPECT_EQ(Judged(attestation, policy, old).attested, Attested::kTooOld);
   EXPECT_EQ(Judged(attestation, policy, old).message,
             "NodeAttestation attestation-of-fr-par-1: it was issued at 2026-11-21T10:23:00Z, longer ago than "
-            "spec.hosting.attestation.maxAge, which is 720h0m0s: attest it anew (see kubectl rempart attest node "
+            "spec.hosting.attestation.maxAge, which is 720h0m0s: attest it again (see kubectl rempart attest node "
             "fr-par-1 --help)");
   EXPECT_EQ(Judged(attestation, policy, Hosted().expires_at).attested, Attested::kExpired);
   policy.max_age = std::chrono::hours(400'000);  // the longest that a region can say, from the latest issuedAt
@@ -317,7 +313,8 @@ TEST_F(Several, ThoseThatHoldMustAgree) {
   Add("c", Until(kNow + 24h * 40));
   const AttestationVerdict verdict = JudgeAll();
   EXPECT_EQ(verdict.attested, Attested::kDisagree);
-  EXPECT_EQ(verdict.message, "NodeAttestations a (FR) and b (DE) both hold and disagree: delete the one that is wrong");
+  EXPECT_EQ(verdict.message,
+            "NodeAttestations a (FR) and b (DE) are both valid but disagree: delete the one that is wrong");
   EXPECT_FALSE(verdict.holds());
   EXPECT_FALSE(verdict.claim);
   EXPECT_EQ(JudgeAll(kNow + 24h * 30).attested, Attested::kHolds) << "once the other has expired";
@@ -329,7 +326,7 @@ TEST_F(Several, OfMoreThanAreJudgedNoneCounts) {
   Add("b", Until(kNow + 24h, "DE"));
   EXPECT_EQ(JudgeAll().attested, Attested::kTooMany) << "what is left out may disagree";
   EXPECT_EQ(JudgeAll().message,
-            "33 NodeAttestations name node \"fr-par-1\", of which at most 32 are judged: delete those that are not "
+            "33 NodeAttestations name node \"fr-par-1\", of which at most 32 are evaluated: delete those that are not "
             "needed");
 }
 

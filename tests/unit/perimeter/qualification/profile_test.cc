@@ -32,7 +32,7 @@ TEST(ProfileAlone, ItsLocationsCountByThemselves) {
   EXPECT_EQ(verdict.outside, Outside::kUnknownLocation);
   EXPECT_THAT(verdict.message, HasSubstr("zone \"de-fra-1\" of region \"de-fra\" is unknown to HostingProfile cloud"));
   EXPECT_THAT(Qualify(Node("n", "FR-PAR", "fr-par-1"), ByProfile(), With(Profile())).message,
-              HasSubstr("zone \"fr-par-1\" of region \"fr-par\" is known, but values must be equal in case"));
+              HasSubstr("zone \"fr-par-1\" of region \"fr-par\" is known, but case and spaces must match"));
   EXPECT_EQ(Qualify(Node("n", "", ""), ByProfile(), With(Profile())).outside, Outside::kNoLocation);
 }
 
@@ -120,14 +120,15 @@ TEST(RequiredLabels, HaveToBeThereWithOneOfTheirValues) {
   auto node = Node("n");
   Verdict verdict = Qualify(node, ByProfile(), With(profile));
   EXPECT_EQ(verdict.outside, Outside::kNodeLabelMissing);
-  EXPECT_THAT(verdict.message, HasSubstr("label topology.x.org/net is not set, HostingProfile cloud asks for it"));
+  EXPECT_THAT(verdict.message, HasSubstr("label topology.x.org/net is not set, but HostingProfile cloud requires it"));
   EXPECT_THAT(verdict.message, Not(HasSubstr("first 8")));
   node.more_location_labels = true;
   EXPECT_THAT(Qualify(node, ByProfile(), With(profile)).message, HasSubstr("only the first 8 labels"));
   node.location_labels = {{"topology.x.org/net", "vpc-1"}, {"topology.x.org/site", "c"}};
   verdict = Qualify(node, ByProfile(), With(profile));
   EXPECT_EQ(verdict.outside, Outside::kNodeLabelMismatch);
-  EXPECT_THAT(verdict.message, HasSubstr("label topology.x.org/site is \"c\", HostingProfile cloud asks for a or b"));
+  EXPECT_THAT(verdict.message,
+              HasSubstr("label topology.x.org/site is \"c\", but HostingProfile cloud requires a or b"));
   node.location_labels[1].value = "b";
   EXPECT_TRUE(Qualify(node, ByProfile(), With(profile)).qualified());
   auto both = Region();
@@ -189,8 +190,9 @@ TEST(Trouble, SoDoesOneThatCannotBeUsed) {
   EXPECT_EQ(Claim(Labelled(Node("n")), {region}, With(profile)), region);
   profile = Profile();
   profile.locations[0].provider_id_pattern = "(";
-  EXPECT_THAT(TroubleOf(*region, &profile).message,
-              HasSubstr("HostingProfile cloud: spec.locations[0].providerIDPattern: \"(\" is no regular expression"));
+  EXPECT_THAT(
+      TroubleOf(*region, &profile).message,
+      HasSubstr("HostingProfile cloud: spec.locations[0].providerIDPattern: \"(\" is not a valid regular expression"));
   profile.state = api::HostingProfile::State::kDefunct;
   EXPECT_EQ(TroubleOf(*region, &profile).outside, Outside::kProfileUnusable) << "what cannot be read says nothing";
   auto invalid = ByProfile();

@@ -66,7 +66,7 @@ TEST(NodeDigest, WithoutIdsNothingCanBeBound) {
   NodeIdentity node = Machine();
   node.machine_id.clear();
   EXPECT_EQ(NodeDigest(node).error().message,
-            "status.nodeInfo.machineID: is empty, so that nothing can be bound to this machine: give the machine a "
+            "status.nodeInfo.machineID: is empty, so an attestation cannot identify this machine: give the machine a "
             "/etc/machine-id of its own, and restart its kubelet");
   node = Machine();
   node.system_uuid.clear();

@@ -202,7 +202,7 @@ def no_port_is_that_of_the_keys_clients(chart: Path) -> None:
         try:
             render(chart, KEYS | {name: {"port": 8200}})
         except AssertionError as refused:
-            assert f"{name}.port: the key service has port 8200" in str(refused), refused
+            assert f"{name}.port: the key service uses port 8200" in str(refused), refused
         else:
             raise AssertionError(f"{name}.port 8200 was taken")
 

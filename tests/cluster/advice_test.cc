@@ -49,7 +49,7 @@ TEST_F(AdviceTest, PodsThatScalingLeftInOneZoneAreSpreadAgain) {
   Must({"kubectl", "annotate", "pods", "-n", ns_, "--field-selector=spec.nodeName=" + NodeName("b"),
         "controller.kubernetes.io/pod-deletion-cost=-1"});
   Change({{"replicas", 2}});
-  ASSERT_EQ(RunAsPrinted(AwaitAdvice("Placed", "sit in 1 zone")), 1);
+  ASSERT_EQ(RunAsPrinted(AwaitAdvice("Placed", "run in 1 zone")), 1);
   Must({"kubectl", "rollout", "status", "deployment/web", "-n", ns_});
   EXPECT_THAT(NodesOfPods("web"), ::testing::IsSupersetOf({NodeName("a"), NodeName("b")}));
 }
@@ -84,7 +84,7 @@ TEST_F(AdviceTest, APodOnADeadMachineIsReplaced) {
   Must({"kubectl", "uncordon", NodeName("a")});
   Must({"kubectl", "delete", "pod", "web-0", "-n", ns_, "--wait=false"});
 
-  const auto commands = CommandsIn(AwaitAdvice("Ready", "does not answer"));
+  const auto commands = CommandsIn(AwaitAdvice("Ready", "is unreachable"));
   ASSERT_EQ(commands.size(), 2);
   Must({"sh", "-c", commands[0]});
   EXPECT_TRUE(BecomesReady());

@@ -64,14 +64,14 @@ TEST_F(GateTest, ARefusalNamesEveryRuleThatIsBroken) {
   EXPECT_THAT(all, ::testing::HasSubstr(". RP-301 spec.containers[*].image"));
   EXPECT_THAT(all, ::testing::HasSubstr("evil.example/web:1 comes from a registry"));
   EXPECT_THAT(all, ::testing::HasSubstr(". RP-302 "));
-  EXPECT_THAT(all, ::testing::HasSubstr(". RP-407 spec.volumes[*]: nas.example is a volume"));
+  EXPECT_THAT(all, ::testing::HasSubstr(". RP-407 spec.volumes[*]: nas.example is an inline volume"));
   EXPECT_THAT(all, ::testing::Not(::testing::HasSubstr("RP-104")));
 
   // The server drops a message of two lines, and one of over 5 KiB.
   pod["spec"]["containers"][0]["image"] = "evil.example/web\n\t:1";
   EXPECT_THAT(said(pod), ::testing::HasSubstr("evil.example/web :1 comes from a registry"));
   pod["spec"]["containers"][0]["image"] = "evil.example/web\x01:1";
-  EXPECT_THAT(said(pod), ::testing::HasSubstr("(not quoted: control characters) comes from a registry"));
+  EXPECT_THAT(said(pod), ::testing::HasSubstr("(not shown: control characters) comes from a registry"));
   Json more = pod["spec"]["containers"][0];
   pod["spec"]["containers"][0]["image"] = "evil.example/web:1";
   for (int i = 0; i < 100; ++i) {

@@ -62,7 +62,7 @@ TEST_P(LanguageTest, OfConditionsAndEventsIsTheRegions) {
 
 INSTANTIATE_TEST_SUITE_P(All, LanguageTest,
                          ::testing::Values(Told{"English", Json::object(), "2 nodes are in the region",
-                                                "1 node is in the region", "take it out or choose another",
+                                                "1 node is in the region", "remove it or choose another",
                                                 "is no longer in region", "node"},
                                            Told{"French",
                                                 {{"language", "fr"}},

@@ -28,8 +28,8 @@ TEST(Start, ServesHealthAndMetrics) {
   using ::testing::AllOf, ::testing::EndsWith, ::testing::HasSubstr;
   Suite& suite = Suite::Get();
   if (suite.said_crds_missing()) {
-    EXPECT_THAT(suite.ready_without_definitions(), AllOf(HasSubstr("waiting for a first full state of: "),
-                                                         HasSubstr("sovereignregions"), EndsWith("503")));
+    EXPECT_THAT(suite.ready_without_definitions(),
+                AllOf(HasSubstr("waiting for the initial list of: "), HasSubstr("sovereignregions"), EndsWith("503")));
   }
   SystemClock clock;
   for (int index : {0, 1}) {

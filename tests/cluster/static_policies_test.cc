@@ -33,7 +33,7 @@ class StaticPoliciesTest : public GateTest {
     const auto printed =
         RunCommand({"sh", "-c", "'" + kPlugin + "' policies --static --operator admin > '" + file + "'"});
     ASSERT_EQ(printed.code, 0) << printed.output;
-    EXPECT_THAT(printed.output, HasSubstr("region " + region_ + ": RP-101: which nodes are qualified changes"));
+    EXPECT_THAT(printed.output, HasSubstr("region " + region_ + ": RP-101: the list of qualified nodes changes"));
     const auto up = RunCommand({"env", "CLUSTER_STATIC_POLICIES=" + folder_, kScript, "up", other_, "--nodes", "-",
                                 "--without", "scheduler,controller-manager"});
     ASSERT_EQ(up.code, 0) << up.output;

@@ -14,7 +14,7 @@ const std::string kSource = SourceDir();
 
 // How often it has said that our definitions are not there.
 std::size_t SaysMissing(const Process& op) {
-  const std::string output = op.Output(), text = "custom resource definitions are not installed";
+  const std::string output = op.Output(), text = "the CRDs are not installed";
   std::size_t n = 0;
   for (auto at = output.find(text); at != std::string::npos; at = output.find(text, at + 1)) ++n;
   return n;

@@ -91,7 +91,7 @@ TEST(DecodeNodeAttestation, AMemberThatComesTwiceIsRefused) {
       R"({"metadata":{"name":"a","uid":"u","resourceVersion":"1"},"spec":{"nodeName":"a","envelope":
           {"payloadType":"t","payload":"","payload":"e30=","signatures":[{"sig":"AAAA"}]}}})");
   ASSERT_TRUE(view) << view.error().message;
-  EXPECT_EQ(DecodeNodeAttestation(*view)->invalid, "spec.envelope: JSON: the member \"payload\" is there twice");
+  EXPECT_EQ(DecodeNodeAttestation(*view)->invalid, "spec.envelope: JSON: duplicate key \"payload\"");
 }
 
 TEST(DecodeNodeAttestation, UnreadableMetadataIsAnError) {

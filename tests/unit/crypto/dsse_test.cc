@@ -209,10 +209,10 @@ TEST(Dsse, AMemberThatComesTwiceIsRefused) {
   const std::string payload = good["payload"].dump(), signatures = good["signatures"].dump();
   const std::string twice = R"({"payloadType":"application/vnd.in-toto+json","payload":"","signatures":)" + signatures +
                             R"(,"payload":)" + payload + "}";
-  EXPECT_EQ(DecodeDsse(twice).error().message, "JSON: the member \"payload\" is there twice");
+  EXPECT_EQ(DecodeDsse(twice).error().message, "JSON: duplicate key \"payload\"");
   const std::string escaped = R"({"payloadType":"application/vnd.in-toto+json","p\u0061yload":"","signatures":)" +
                               signatures + R"(,"payload":)" + payload + "}";
-  EXPECT_EQ(DecodeDsse(escaped).error().message, "JSON: the member \"payload\" is there twice");
+  EXPECT_EQ(DecodeDsse(escaped).error().message, "JSON: duplicate key \"payload\"");
 }
 
 TEST(Dsse, UnicodeIsBytes) {

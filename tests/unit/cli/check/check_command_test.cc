@@ -194,8 +194,8 @@ TEST_F(CheckCommandRun, KnowsThePlacesOfTheProfileThatIsInTheFileToo) {
   };
   arguments_.region_file = dir_.Write("alone.yaml", kOfAProfile);
   EXPECT_THAT(Check(arguments_, deps_).error,
-              HasSubstr("warning: region france: HostingProfile cloud is not at hand, or cannot be used: topologies of "
-                        "storage are not asked for"));
+              HasSubstr("warning: region france: HostingProfile cloud is missing or cannot be used: storage "
+                        "topologies are not checked"));
   EXPECT_FALSE(places.has_value());
   arguments_.region_file = dir_.Write("both.yaml", std::string(kOfAProfile) + kProfile);
   EXPECT_EQ(Check(arguments_, deps_).error, "");
@@ -206,7 +206,7 @@ TEST_F(CheckCommandRun, KnowsThePlacesOfTheProfileThatIsInTheFileToo) {
   arguments_.region_file = dir_.Write("typo.yaml", std::string(kOfAProfile) + kProfile + "  refus: []\n");
   const auto typo = Check(arguments_, deps_);
   EXPECT_EQ(typo.exit_code, 2);
-  EXPECT_THAT(typo.error, HasSubstr("HostingProfile: spec.refus is no field of it: did you mean refuse?"));
+  EXPECT_THAT(typo.error, HasSubstr("HostingProfile: spec.refus is not a known field: did you mean refuse?"));
 }
 
 TEST_F(CheckCommandRun, KnowsThePlacesOfTheClustersProfiles) {
@@ -237,7 +237,7 @@ TEST_F(CheckCommandRun, KnowsThePlacesOfTheClustersProfiles) {
   EXPECT_THAT(zones, ElementsAre("eu-west-a"));
   EXPECT_THAT(described, ElementsAre("france"));
   readable = false;
-  EXPECT_THAT(Check(arguments_, deps_).error, HasSubstr("HostingProfile cloud is not at hand"));
+  EXPECT_THAT(Check(arguments_, deps_).error, HasSubstr("HostingProfile cloud is missing"));
 }
 
 TEST_F(CheckCommandRun, ForTheServerThatIsMeant) {

@@ -183,7 +183,7 @@ TEST(Statement, OddJsonIsRefused) {
                   .starts_with("statement: JSON: "));
   std::string twice = good;
   twice.replace(twice.find("\"country\":\"FR\""), 14, R"("country":"DE","country":"FR")");
-  EXPECT_EQ(refusal(twice), "statement: JSON: the member \"country\" is there twice");
+  EXPECT_EQ(refusal(twice), "statement: JSON: duplicate key \"country\"");
   // Each beginning of it, and each byte of it taken out: an answer, never a crash.
   for (std::size_t n = 0; n < good.size(); ++n) {
     EXPECT_NE(refusal(good.substr(0, n)), "");

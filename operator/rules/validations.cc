@@ -170,9 +170,38 @@ bool AskOfTheNamespace(const Rules& rules, const Bool& free) {
 // Whether it says the same of every request.
 bool IsConstant(const Rule& rule) { return rule.subjects.empty() || !rule.shown.node; }
 
+bool HasNamedElements(const Subject& subject) {
+  const std::string list = ListPath(subject).back();
+  return IsOfAList(subject) && (list == "containers" || list.ends_with("Containers") || list == "volumes");
+}
+
+// Whether each value is shown with its own field, instead of one field before all of them.
+bool NamesEachField(const Rule& rule) { return rule.subjects.size() > 1 || HasNamedElements(rule.subjects.front()); }
+
+// CEL for a list of [field, value]. An element is told by its name: Kubernetes 1.31's loops have no index.
+std::string FieldsAndValues(const Subject& subject, bool texts) {
+  const std::string path = subject.ToString();
+  if (!IsOfAList(subject)) return fmt::format("[[dyn({}), dyn({})]]", CelText(path), ToCel(ValueAt(subject, texts)));
+  const Item element = Variable("element");
+  Text field = Literal(path);
+  if (const auto star = path.find('*'); HasNamedElements(subject))
+    field = Literal(path.substr(0, star) + "name=") + element["name"].AsText() + Literal(path.substr(star + 1));
+  return fmt::format("{}.map(element, {}[dyn({}), dyn({})])", ToCel(ListAt(subject)),
+                     subject.sparse ? ToCel(IsThere(element, subject)) + ", " : "", ToCel(field),
+                     ToCel(ValueIn(element, subject, texts)));
+}
+
 // The values that are against a rule of a list, as they are shown.
 std::string FoundText(const Rule& rule) {
   const std::string shown = ToCel(rule.shown);
+  if (NamesEachField(rule)) {
+    std::vector<std::string> lists;
+    lists.reserve(rule.subjects.size());
+    for (const Subject& subject : rule.subjects) lists.push_back(FieldsAndValues(subject, rule.texts));
+    return fmt::format("({}).map(at, ![at[1]].all(it, {}), string(at[0]) + \": \" + string({}))",
+                       fmt::join(lists, " + "), ToCel(rule.holds),
+                       shown == "it" ? "at[1]" : fmt::format("[at[1]].map(it, {})[0]", shown));
+  }
   return fmt::format("{}.filter(it, !{}){}", ToCel(ValuesOf(rule)), ToCel(rule.holds),
                      shown == "it" ? "" : fmt::format(".map(it, {})", shown));
 }
@@ -180,9 +209,8 @@ std::string FoundText(const Rule& rule) {
 // What is said of what was found, which is CEL too: what stands before it, it, and what stands behind it.
 std::string SaidOf(const Rule& rule, api::RegionRules::Language language, const std::string& found,
                    std::string_view between) {
-  std::string fields;
-  for (const Subject& subject : rule.subjects) fields += (fields.empty() ? "" : ", ") + subject.ToString();
-  const auto [before, after] = MessageParts(rule, language, fields);
+  auto [before, after] = MessageParts(rule, language, rule.subjects.front().ToString());
+  if (NamesEachField(rule)) before = rule.id + " ";
   return fmt::format("{}{}{}{}{}", CelText(before), between, found, between, CelText(after));
 }
 

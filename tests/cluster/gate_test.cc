@@ -61,7 +61,7 @@ TEST_F(GateTest, ARefusalNamesEveryRuleThatIsBroken) {
   pod["spec"]["volumes"] = Json::array({{{"name", "share"}, {"csi", {{"driver", "nas.example"}}}}});
   const std::string all = said(pod);
   EXPECT_THAT(all, ::testing::HasSubstr("denied request: RP-101 spec.nodeName: " + NodeName("foreign") + " is not"));
-  EXPECT_THAT(all, ::testing::HasSubstr(". RP-301 spec.containers[*].image"));
+  EXPECT_THAT(all, ::testing::HasSubstr(". RP-301 spec.containers[name="));
   EXPECT_THAT(all, ::testing::HasSubstr("evil.example/web:1 comes from a registry"));
   EXPECT_THAT(all, ::testing::HasSubstr(". RP-302 "));
   EXPECT_THAT(all, ::testing::HasSubstr(". RP-407 spec.volumes[*]: nas.example is an inline volume"));

@@ -19,7 +19,7 @@ bool IsReleaseOf(const api::Release& release, const api::Airlock& airlock, const
 // Ranks two releases with the same images: first one that has reached the wave and is not withdrawn, then the newer.
 bool IsLikelier(const api::Release& one, const api::Release& other, const std::string& wave) {
   const auto reached = [&](const api::Release& release) {
-    const State state = ParseState(release.state).value_or(State::kPending);
+    const State state = ParseReleaseState(release.state).value_or(State::kPending);
     return state == State::kRolledOut || (!IsWithdrawn(state) && std::ranges::count(release.started_waves, wave) > 0);
   };
   return reached(one) != reached(other) ? reached(one) : CompareVersions(one.version, other.version) > 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "operator/api/decoded_text.h"
+#include "operator/api/find_condition.h"
 #include "operator/api/spec_reader.h"
 
 namespace rempart::api {
@@ -58,9 +59,7 @@ Result<KeyDestruction> DecodeKeyDestruction(kube::View object) {
   if (const std::int64_t replica = status["replica"].Int(-1);
       replica >= 0 && replica <= std::numeric_limits<int>::max())
     read.replica = static_cast<int>(replica);
-  status["conditions"].ForEachElement([&](kube::View condition) {
-    if (condition["type"].Str() == "Ready") read.message = condition["message"].Str();
-  });
+  read.message = FindCondition(status, "Ready")["message"].Str();
   read.certificate = status["certificate"].Str();
   read.status_json = StatusText(status, kube::kMaxObjectBytes);  // with the certificate
   return read;

@@ -270,14 +270,12 @@ std::string ReadSelector(const Field& at, SpecReader& reader) {
     return text;
   }
   const auto json = ParseJson(text);
-  const auto selector = json ? kube::LabelSelector::Of(*json) : Fail(Error(json.error()));
-  if (!selector) {
-    const std::string& problem = selector.error().message;  // "member: why"
-    const auto colon = problem.rfind(": ");
-    if (!json || colon == std::string::npos)
-      reader.Refuse(at, problem);
-    else
-      reader.Refuse(at[problem.substr(0, colon)], problem.substr(colon + 2));
+  if (!json) {
+    reader.Refuse(at, json.error().message);
+    return text;
+  }
+  if (const auto selector = kube::LabelSelector::Parse(*json); !selector) {
+    reader.Refuse(at[selector.error().member], selector.error().why);
     return text;
   }
   const Field labels = at["matchLabels"], expressions = at["matchExpressions"];

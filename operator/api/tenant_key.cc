@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "operator/api/decoded_text.h"
+#include "operator/api/find_condition.h"
 #include "operator/api/spec_reader.h"
 #include "src/base/parse_number.h"
 
@@ -139,13 +140,7 @@ void ReadSpec(const Field& spec, SpecReader& reader, TenantKey& key) {
   ReadLifeCycle(spec, reader, key);
 }
 
-bool IsReady(kube::View status) {
-  bool ready = false;
-  status["conditions"].ForEachElement([&](kube::View condition) {
-    if (condition["type"].Str() == "Ready") ready = condition["status"].Str() == "True";
-  });
-  return ready;
-}
+bool IsReady(kube::View status) { return FindCondition(status, "Ready")["status"].Str() == "True"; }
 
 }  // namespace
 

@@ -31,11 +31,6 @@ struct Verdict {
   KeyVersionsPtr versions;  // the versions to list in the status
 };
 
-std::int64_t NumberAt(const Json& status, const char* key) {
-  const auto at = status.is_object() ? status.find(key) : status.end();
-  return at != status.end() && at->is_number_integer() ? std::max<std::int64_t>(at->get<std::int64_t>(), 0) : 0;
-}
-
 Verdict UsedBefore(const KeyObservation& observed, Language language) {
   const kube::Meta& meta = observed.key->meta;
   const std::string entry = fmt::format("{{namespace: {}, name: {}, createdUntil: \"{}\", use: FormerKey}}",
@@ -300,7 +295,10 @@ void PlanKeyStatus(const KeyObservation& observed, const Verdict& verdict, const
                  {"state", verdict.state},
                  {"conditions", api::ConditionsJson(conditions, conditions_before, meta.generation, now)}};
   if (!region.empty()) status["region"] = region;
-  if (const std::int64_t uses = NumberAt(before, "uses") + observed.uses.count; uses > 0) status["uses"] = uses;
+  if (const std::int64_t uses =
+          static_cast<std::int64_t>(MemberCount(before, "uses").value_or(0)) + observed.uses.count;
+      uses > 0)
+    status["uses"] = uses;
   plan.versions = verdict.versions;
   if (verdict.versions) {
     status.update(VersionsStatus(*observed.key, *verdict.versions, observed.public_keys, observed.uses.last));

@@ -77,8 +77,7 @@ class Judging {
 
   void Try(const Rule& rule, std::vector<Violation>& violations) {
     if (rule.subjects.empty()) {
-      if (!Evaluate(rule.holds, bindings_).IsTrue())
-        violations.push_back({rule.id, "", FindingOf(rule, language_, "")});
+      if (!Evaluate(rule.holds, bindings_).IsTrue()) violations.push_back(ViolationOf(rule, language_, "", ""));
       return;
     }
     std::vector<Found> found;
@@ -92,7 +91,7 @@ class Judging {
       const Value shown = rule.shown.node ? Evaluate(rule.shown, bindings_) : Value(std::string());
       const auto* text = shown.As<std::string>();
       violations.push_back(
-          {rule.id, one.field, FindingOf(rule, language_, text ? CleanText(*text, kMaxShown) : "(unreadable)")});
+          ViolationOf(rule, language_, one.field, text ? CleanText(*text, kMaxShown) : "(unreadable)"));
     }
   }
 
@@ -103,6 +102,11 @@ class Judging {
 };
 
 }  // namespace
+
+Violation ViolationOf(const Rule& rule, api::RegionRules::Language language, std::string field, std::string found) {
+  std::string message = FindingOf(rule, language, found);
+  return {rule.id, std::move(field), std::move(message), PartsOf(rule, language, std::move(found))};
+}
 
 std::vector<Violation> Judge(const std::vector<Rule>& rules, api::RegionRules::Language language,
                              const Json& parameters, const Case& judged) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/rules/finding_parts.h"
 #include "operator/rules/rule.h"
 #include "src/base/json.h"
 
@@ -15,7 +16,11 @@ struct Violation {
   std::string rule;     // "RP-301"
   std::string field;    // "spec.containers[0].image"; "" for the request as a whole
   std::string message;  // what was found, why it cannot be, what to do, and which clause asks for it; one line
+  FindingParts parts{};
 };
+
+// `found` and `field` may be "".
+Violation ViolationOf(const Rule& rule, api::RegionRules::Language language, std::string field, std::string found);
 
 // What is judged. Pointers may be null: an object that is deleted has no `object`, a new one no `old_object`. Without a
 // request, it is judged as one that creates the object, and rules that ask who does it are left out.

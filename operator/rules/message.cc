@@ -25,6 +25,10 @@ std::string FindingOf(const Rule& rule, api::RegionRules::Language language, std
   return fmt::format("{}{}{}", shown, shown.empty() ? "" : " ", End(rule, language));
 }
 
+FindingParts PartsOf(const Rule& rule, api::RegionRules::Language language, std::string shown) {
+  return {std::move(shown), In(rule.wrong, language), fmt::format("{} ({})", In(rule.fix, language), rule.clauses)};
+}
+
 std::string MessageOf(const Rule& rule, api::RegionRules::Language language, std::string_view field,
                       std::string_view shown) {
   return Begin(rule, field) + FindingOf(rule, language, shown);

@@ -6,12 +6,16 @@
 #include <string_view>
 #include <utility>
 
+#include "operator/rules/finding_parts.h"
 #include "operator/rules/rule.h"
 
 namespace rempart::rules {
 
 // What was found, why it cannot be, what to do, and which clause asks for it. `shown` may be "".
 std::string FindingOf(const Rule& rule, api::RegionRules::Language language, std::string_view shown);
+
+// The same in parts.
+FindingParts PartsOf(const Rule& rule, api::RegionRules::Language language, std::string shown);
 
 // The same with the rule's id and the field in front. `field` may be "" too.
 std::string MessageOf(const Rule& rule, api::RegionRules::Language language, std::string_view field,

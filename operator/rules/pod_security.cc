@@ -8,7 +8,6 @@
 #include <string>
 #include <utility>
 
-#include "operator/rules/message.h"
 #include "src/base/json_members.h"
 #include "src/base/text.h"
 
@@ -156,7 +155,7 @@ class PodSecurityEvaluator {
 
   void Refuse(std::string field, std::string_view shown, const Fix& fix) {
     rule_.fix = {std::string(fix.en), std::string(fix.fr)};
-    found_.push_back({rule_.id, std::move(field), FindingOf(rule_, language_, CleanText(shown, kMaxShownOfPod))});
+    found_.push_back(ViolationOf(rule_, language_, std::move(field), CleanText(shown, kMaxShownOfPod)));
   }
 
   template <class Each>

@@ -12,6 +12,7 @@
 #include "operator/workload/child.h"
 #include "operator/workload/placement.h"
 #include "src/base/parse_number.h"
+#include "src/base/text.h"
 
 namespace rempart::workload {
 namespace {
@@ -20,12 +21,6 @@ using Why = ChildPlan::Why;
 using Do = ChildPlan::Do;
 using api::Language;
 using api::Say;
-
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return lower;
-}
 
 std::string Named(const api::Child& child) {
   return fmt::format("{} {}", api::ResourceOf(child.kind).kind, child.meta.key.ToString());
@@ -63,7 +58,7 @@ Why PlacementRefused(const std::vector<PlacementFault>& refusals, Language langu
 }
 
 Why NameTaken(const api::Child& child, Language language) {
-  const std::string kind = Lower(api::ResourceOf(child.kind).kind);
+  const std::string kind = LowerAscii(api::ResourceOf(child.kind).kind);
   if (!child.controller_uid.empty()) {
     return {
         "NameTaken",

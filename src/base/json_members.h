@@ -1,11 +1,15 @@
 // Accessors for unvalidated JSON. A member of the wrong type counts as absent. Pure; any thread.
 #pragma once
 
+#include <cstdint>
 #include <initializer_list>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "src/base/clock.h"
 #include "src/base/json.h"
 
 namespace rempart {
@@ -52,6 +56,43 @@ inline std::string MemberText(const Json* object, std::string_view name) {
   return member == nullptr ? std::string() : TextOrEmpty(*member);
 }
 inline std::string MemberText(const Json& object, std::string_view name) { return MemberText(&object, name); }
+
+// Returns [] unless the value at the path is an array.
+inline const Json& ArrayAt(const Json& value, std::initializer_list<const char*> path) {
+  static const Json kNone = Json::array();
+  const Json& found = ValueAt(value, path);
+  return found.is_array() ? found : kNone;
+}
+inline const Json& MemberList(const Json& object, const char* name) { return ArrayAt(object, {name}); }
+
+// The strings of that list.
+inline std::vector<std::string> MemberTexts(const Json& object, const char* name) {
+  std::vector<std::string> texts;
+  for (const Json& one : MemberList(object, name))
+    if (one.is_string()) texts.push_back(one.get<std::string>());
+  return texts;
+}
+
+// Returns 0 unless the member is an integer.
+inline int MemberInt(const Json& object, const char* name) {
+  const Json& member = ValueAt(object, {name});
+  return member.is_number_integer() ? member.get<int>() : 0;
+}
+
+// A count is a whole number that is not negative.
+inline std::optional<std::uint64_t> CountOrNothing(const Json& value) {
+  if (value.is_number_unsigned() || (value.is_number_integer() && value.get<std::int64_t>() >= 0))
+    return value.get<std::uint64_t>();
+  return std::nullopt;
+}
+inline std::optional<std::uint64_t> MemberCount(const Json& object, const char* name) {
+  return CountOrNothing(ValueAt(object, {name}));
+}
+
+inline std::optional<WallTime> MemberTime(const Json& object, const char* name) {
+  const auto time = ParseTime(MemberText(object, name));
+  return time ? std::optional(*time) : std::nullopt;
+}
 
 // Returns the string at `pointer`, or "". `pointer` must be a valid JSON pointer (RFC 6901).
 inline std::string PointerText(const Json& value, const char* pointer) {

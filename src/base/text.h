@@ -14,4 +14,10 @@ std::string_view CutAtCharacter(std::string_view text, std::size_t max_bytes);
 // JSON library would refuse to write).
 std::string CleanText(std::string_view text, std::size_t max_bytes);
 
+// Lowers ASCII letters alone, whatever the locale.
+std::string LowerAscii(std::string_view text);
+
+// "1 pod", "2 pods".
+std::string Counted(std::size_t count, std::string_view noun);
+
 }  // namespace rempart

@@ -9,13 +9,19 @@
 namespace rempart::kube {
 namespace {
 
-std::unexpected<Error> Unreadable(const std::string& member, std::string_view why) {
-  return Fail(Error::Invalid(fmt::format("{}: {}", member, why)));
+std::unexpected<LabelSelector::Problem> Unreadable(std::string member, std::string why) {
+  return std::unexpected(LabelSelector::Problem{std::move(member), std::move(why)});
 }
 
 }  // namespace
 
 Result<LabelSelector> LabelSelector::Of(const Json& selector) {
+  auto parsed = Parse(selector);
+  if (!parsed) return Fail(Error::Invalid(parsed.error().member + ": " + parsed.error().why));
+  return *std::move(parsed);
+}
+
+std::expected<LabelSelector, LabelSelector::Problem> LabelSelector::Parse(const Json& selector) {
   using Operator = Requirement::Operator;
   LabelSelector made;
   if (!selector.is_object()) return Unreadable("selector", "is not an object");

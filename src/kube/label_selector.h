@@ -19,6 +19,10 @@ class LabelSelector {
   // Of matchLabels and matchExpressions, all of which must hold. kInvalid names the member that cannot be read: an
   // unknown operator, In and NotIn without values, Exists and DoesNotExist with some.
   static Result<LabelSelector> Of(const Json& selector);
+  struct Problem {
+    std::string member, why;
+  };
+  static std::expected<LabelSelector, Problem> Parse(const Json& selector);  // the same, with the error in parts
   bool Matches(const Labels& labels) const;
 
  private:

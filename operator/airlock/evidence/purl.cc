@@ -4,6 +4,7 @@
 #include <array>
 
 #include "src/base/percent_decode.h"
+#include "src/base/text.h"
 
 namespace rempart::evidence {
 namespace {
@@ -12,13 +13,6 @@ namespace {
 constexpr PercentDecodeOptions kPurlDecoding{.only_visible_ascii = true};
 constexpr std::array<std::string_view, 9> kCaseInsensitiveTypes{"alpm",   "apk",    "bitbucket", "composer", "deb",
                                                                 "github", "golang", "npm",       "pypi"};
-
-std::string LowerAscii(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return lower;
-}
 
 std::string_view WithoutSlashes(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of('/'), text.size()));

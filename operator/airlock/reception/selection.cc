@@ -37,7 +37,7 @@ bool IsNewer(const std::string& a, const std::string& b) {
 // Anybody who can push may create a tag 99.0.0, and it must not end the channel's updates.
 bool IsKnownUnsigned(const api::Release& release) {
   const Json status = api::StatusBefore(release.status_json);
-  return std::ranges::any_of(airlock::MemberList(ValueAt(status, {"evaluation"}), "checks"), [](const Json& check) {
+  return std::ranges::any_of(MemberList(ValueAt(status, {"evaluation"}), "checks"), [](const Json& check) {
     return MemberText(check, "name") == "signature" && MemberText(check, "result") == "Failed";
   });
 }
@@ -79,7 +79,9 @@ std::string ExamplesOf(const std::vector<std::string>& tags) {
   return fmt::format(" (it has {})", fmt::join(std::span(tags).last(std::min(tags.size(), kExamples)), ", "));
 }
 
-State StateOf(const api::Release& release) { return airlock::ParseState(release.state).value_or(State::kPending); }
+State StateOf(const api::Release& release) {
+  return airlock::ParseReleaseState(release.state).value_or(State::kPending);
+}
 
 }  // namespace
 

@@ -117,7 +117,7 @@ bool AnyProven(const std::vector<api::ReleasePtr>& releases) {
 }
 
 bool ImagesAreWithdrawn(const api::Release& release, std::string_view state) {
-  const State parsed = ParseState(state).value_or(State::kPending);
+  const State parsed = ParseReleaseState(state).value_or(State::kPending);
   // A release that was resumed stays out until its new attempt is approved.
   return release.aborted || IsWithdrawn(parsed) || (parsed == State::kPending && release.attempt > 1);
 }

@@ -178,8 +178,8 @@ Approval CountSignatures(const Json& statement, const api::Airlock& airlock,
   for (const api::ReleaseApprovalPtr& approval : approvals) {
     EvaluatedApproval evaluated = EvaluateOneApproval(*approval, statement, keys, now, language);
     if (problem.empty() && !evaluated.problem.empty())
-      problem = Say(language, "; {} does not count: {}", " ; {} ne compte pas : {}", approval->meta.key.name,
-                    evaluated.problem);
+      problem =
+          Say(language, "{} does not count: {}", "{} ne compte pas : {}", approval->meta.key.name, evaluated.problem);
     for (const std::size_t signer : evaluated.signers) {
       until[signer] = std::max(until[signer], evaluated.until);
       WallTime& first = received.try_emplace(signer, approval->meta.created).first->second;
@@ -204,7 +204,8 @@ Approval CountSignatures(const Json& statement, const api::Airlock& airlock,
                        ? Say(language, "approved by none of {} {}", "approuvée par aucun des {} {}", airlock.quorum, of)
                        : Say(language, "approved by {}: {} of {} {}", "approuvée par {} : {} sur {} {}",
                              fmt::join(result.approvers, ", "), std::min(count, airlock.quorum), airlock.quorum, of);
-  if (!result.enough) result.message += problem;
+  if (!result.enough && !problem.empty()) result.message += Say(language, "; {}", " ; {}", problem);
+  result.problem = std::move(problem);
   return result;
 }
 

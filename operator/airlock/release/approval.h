@@ -65,6 +65,7 @@ struct Approval {
   std::string message;                    // what is missing, or what is wrong with the approvals that do not count
   std::optional<WallTime> holds_until;    // the earliest end of an approval that counts
   std::vector<ApprovalRecord> records{};  // of `approvers`
+  std::string problem{};                  // with the first approval that does not count
 };
 Approval EvaluateApprovals(const api::Release& release, const api::Airlock& airlock, std::string_view cluster,
                            std::span<const api::ReleaseApprovalPtr> approvals, WallTime now,

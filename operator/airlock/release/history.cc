@@ -92,7 +92,7 @@ History ReadHistory(const Json& list) {
   History history;
   if (!list.is_array()) return history;
   for (const Json& one : list) {
-    const auto state = ParseState(MemberText(one, "state"));
+    const auto state = ParseReleaseState(MemberText(one, "state"));
     if (!state) continue;
     history.push_back({MemberText(one, "release"), MemberText(one, "uid"), MemberText(one, "channel"),
                        MemberText(one, "version"), MemberInt(one, "attempt"), *state,

@@ -11,6 +11,7 @@
 #include "operator/airlock/release/quarantine.h"
 #include "operator/airlock/release/status_json.h"
 #include "operator/api/conditions.h"
+#include "operator/api/find_condition.h"
 #include "operator/api/kstatus.h"
 #include "src/base/json_members.h"
 #include "src/base/text.h"
@@ -161,7 +162,9 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector
   const Condition verified = MarkUnsigned(
       facts, held && facts.release->released_into.empty() ? quarantine->signature : Verified(facts, keys, before));
   const Condition outcome{"RolledOut", rolled_out ? "True" : "False", state, message};
-  const api::Health health = ReleaseHealth(progress.state, outcome, verified, held ? &*quarantine : nullptr);
+  // Stalled or Reconciling has a rollback's cause alone, and ReadProgress reads it from there.
+  const Condition cause{outcome.type, outcome.status, state, progress.cause.empty() ? message : progress.cause};
+  const api::Health health = ReleaseHealth(progress.state, cause, verified, held ? &*quarantine : nullptr);
   std::vector<Condition> conditions{verified,
                                     {"Approved", facts.approval.enough ? "True" : "False",
                                      facts.approval.enough ? "QuorumMet" : "ApprovalsMissing", facts.approval.message},
@@ -199,7 +202,7 @@ void AddTransitionEvents(const ReleaseFacts& facts, const Json& before, const st
 Progress ReadProgress(const api::Release& release) {
   const Json status = OwnStatus(release);
   Progress progress;
-  const auto state = ParseState(MemberText(status, "state"));
+  const auto state = ParseReleaseState(MemberText(status, "state"));
   if (!state) return progress;
   progress.state = *state;
   progress.message = MemberText(status, "message");
@@ -207,9 +210,11 @@ Progress ReadProgress(const api::Release& release) {
   progress.waves = ReadWaves(status);
   progress.since = MemberTime(status, "since");
   // Earlier operators did not write it.
-  for (const Json& one : MemberList(status, "conditions"))
-    if (!progress.since && MemberText(one, "type") == (*state == State::kRolledOut ? "RolledOut" : "Stalled"))
-      progress.since = MemberTime(one, "lastTransitionTime");
+  if (!progress.since)
+    progress.since = MemberTime(api::FindCondition(status, *state == State::kRolledOut ? "RolledOut" : "Stalled"),
+                                "lastTransitionTime");
+  if (IsWithdrawn(*state))
+    progress.cause = MemberText(api::FindCondition(status, IsFinal(*state) ? "Stalled" : "Reconciling"), "message");
   return progress;
 }
 

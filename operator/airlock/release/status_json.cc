@@ -43,29 +43,6 @@ SoakChecks ReadSoakChecks(const Json& wave) {
 
 }  // namespace
 
-int MemberInt(const Json& object, const char* name) {
-  const Json& member = ValueAt(object, {name});
-  return member.is_number_integer() ? member.get<int>() : 0;
-}
-
-std::optional<WallTime> MemberTime(const Json& object, const char* name) {
-  const auto time = ParseTime(MemberText(object, name));
-  return time ? std::optional(*time) : std::nullopt;
-}
-
-const Json& MemberList(const Json& object, const char* name) {
-  static const Json kNone = Json::array();
-  const Json& member = ValueAt(object, {name});
-  return member.is_array() ? member : kNone;
-}
-
-std::vector<std::string> MemberTexts(const Json& object, const char* name) {
-  std::vector<std::string> texts;
-  for (const Json& one : MemberList(object, name))
-    if (one.is_string()) texts.push_back(one.get<std::string>());
-  return texts;
-}
-
 std::vector<Notification> ReadNotificationList(const Json& status) {
   std::vector<Notification> notifications;
   for (const Json& one : MemberList(status, "notices")) {

@@ -14,11 +14,6 @@ namespace rempart::airlock {
 
 inline constexpr std::size_t kMaxStatusMessage = 1000;
 
-int MemberInt(const Json& object, const char* name);
-std::optional<WallTime> MemberTime(const Json& object, const char* name);
-const Json& MemberList(const Json& object, const char* name);
-std::vector<std::string> MemberTexts(const Json& object, const char* name);
-
 // Readers take the object that has the list.
 Json WavesJson(const std::vector<WaveProgress>& waves);
 std::vector<WaveProgress> ReadWaves(const Json& status);

@@ -11,16 +11,6 @@ namespace {
 template <class E, std::size_t N>
 using Names = std::array<std::pair<E, std::string_view>, N>;
 
-constexpr Names<State, 10> kStates{{{State::kPending, "Pending"},
-                                    {State::kWaiting, "Waiting"},
-                                    {State::kRollingOut, "RollingOut"},
-                                    {State::kPaused, "Paused"},
-                                    {State::kRolledOut, "RolledOut"},
-                                    {State::kRollingBack, "GoingBack"},
-                                    {State::kRolledBack, "WentBack"},
-                                    {State::kStopped, "Stopped"},
-                                    {State::kAborted, "Aborted"},
-                                    {State::kSuperseded, "Superseded"}}};
 constexpr Names<WaveState, 6> kWaveStates{{{WaveState::kWaiting, "Waiting"},
                                            {WaveState::kEmpty, "Empty"},
                                            {WaveState::kUpdating, "Updating"},
@@ -42,19 +32,9 @@ std::optional<E> ValueOf(const Names<E, N>& names, std::string_view text) {
 
 }  // namespace
 
-std::string_view ToString(State state) { return NameOf(kStates, state); }
-std::optional<State> ParseState(std::string_view text) { return ValueOf(kStates, text); }
 std::string_view ToString(WaveState state) { return NameOf(kWaveStates, state); }
 std::optional<WaveState> ParseWaveState(std::string_view text) { return ValueOf(kWaveStates, text); }
 std::string_view ToString(Standing standing) { return NameOf(kStandings, standing); }
 std::optional<Standing> ParseStanding(std::string_view text) { return ValueOf(kStandings, text); }
-
-bool IsFinal(State state) {
-  return state == State::kRolledOut || state == State::kRolledBack || state == State::kStopped ||
-         state == State::kAborted || state == State::kSuperseded;
-}
-bool IsWithdrawn(State state) {
-  return state == State::kRollingBack || state == State::kRolledBack || state == State::kAborted;
-}
 
 }  // namespace rempart::airlock

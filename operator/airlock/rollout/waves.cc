@@ -47,6 +47,7 @@ class Round {
     Assign();
     for (PlannedRelease& one : releases_) {
       BoundLists(one.now.waves);
+      if (!IsWithdrawn(one.now.state)) one.now.cause.clear();
       plan_.releases[one.name()] = std::move(one.now);
     }
     plan_.requeue_after = deadlines_.next();
@@ -213,20 +214,19 @@ class Round {
     rolls_back_ = rolls_back_ || is_writing;
     one.now.state = rolling_back ? State::kRollingBack : aborted ? State::kAborted : State::kRolledBack;
     if (one.release->aborted)
-      one.now.message =
+      one.now.cause =
           WhyAborted(rolling_back ? target : nullptr, target == nullptr && std::ranges::any_of(followers_, has_it));
-    const std::string waits = Say(language_, "; the rollback waits for pod ", " ; le retour arrière attend le pod ");
-    one.now.message = one.now.message.substr(0, one.now.message.find(waits));
-    const std::string stays = Say(language_, "; the previous release has no chart, so roll this chart back with Helm",
-                                  " ; la version précédente n'a pas de chart : annulez celui-ci avec Helm");
-    if (one.release->has_chart && target != nullptr && !target->release->has_chart && !one.now.waves.empty() &&
-        !one.now.message.contains(stays))
-      one.now.message += stays;
+    else if (one.now.cause.empty())
+      one.now.cause = one.now.message;
+    one.now.message = one.now.cause;
+    if (one.release->has_chart && target != nullptr && !target->release->has_chart && !one.now.waves.empty())
+      one.now.message += Say(language_, "; the previous release has no chart, so roll this chart back with Helm",
+                             " ; la version précédente n'a pas de chart : annulez celui-ci avec Helm");
     if (!is_writing && keeper != followers_.end())
-      one.now.message +=
-          waits + Say(language_, "{}/{} of {} ({}): delete it if its controller does not replace it",
-                      "{}/{} de {} ({}) : supprimez-le si son contrôleur ne le remplace pas", keeper->key.ns,
-                      keeper->unproven_pods.at(one.name()), keeper->key.name, reason_of(*keeper));
+      one.now.message += Say(
+          language_, "; the rollback waits for pod {}/{} of {} ({}): delete it if its controller does not replace it",
+          " ; le retour arrière attend le pod {}/{} de {} ({}) : supprimez-le si son contrôleur ne le remplace pas",
+          keeper->key.ns, keeper->unproven_pods.at(one.name()), keeper->key.name, reason_of(*keeper));
   }
 
   std::string WhyAborted(const PlannedRelease* target, bool has_no_target) const {

@@ -20,6 +20,7 @@
 #include "operator/airlock/rollout/windows.h"
 #include "operator/api/airlock.h"
 #include "operator/api/language.h"
+#include "operator/api/release_state.h"
 #include "src/base/clock.h"
 #include "src/kube/object.h"
 
@@ -83,24 +84,10 @@ struct Follower {
   bool ReadyWith(const std::string& release) const { return runs == release && ready && updated; }
 };
 
-enum class State {
-  kPending,     // not verified and approved yet
-  kWaiting,     // behind another release
-  kRollingOut,  //
-  kPaused,
-  kRolledOut,
-  kRollingBack,
-  kRolledBack,  // failed, and was rolled back
-  kStopped,     // failed, and there is no release to roll back to
-  kAborted,     // aborted by a user
-  kSuperseded,  // a newer one was ready before its turn came
-};
-std::string_view ToString(State state);  // as status.state has it
-std::optional<State> ParseState(std::string_view text);
-// The attempt is over, and nothing changes that but an abort.
-bool IsFinal(State state);
-// It was aborted or rolled back.
-bool IsWithdrawn(State state);
+using State = api::ReleaseState;
+using api::IsFinal;
+using api::IsWithdrawn;
+using api::ParseReleaseState;
 
 enum class WaveState { kWaiting, kEmpty, kUpdating, kSoaking, kDone, kBroken };
 std::string_view ToString(WaveState state);
@@ -139,6 +126,7 @@ struct Progress {
   std::vector<WaveProgress> waves;
   std::string message;              // what it waits for, or why it is where it is
   std::optional<WallTime> since{};  // when it entered the state
+  std::string cause{};              // of a rollback: the message without the advice that each plan adds anew
   bool operator==(const Progress&) const = default;
 };
 

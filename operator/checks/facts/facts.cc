@@ -4,15 +4,18 @@
 #include <ranges>
 #include <utility>
 
+#include "operator/api/find_condition.h"
 #include "operator/api/key_destruction.h"
 #include "operator/api/names.h"
 #include "operator/api/node_marks.h"
+#include "operator/api/release_state.h"
 #include "operator/api/version_ranges.h"
 #include "src/base/printable.h"
 
 namespace rempart::checks {
 namespace {
 
+using api::FindCondition;
 using EventKind = ReleaseEvent::Kind;
 
 constexpr std::size_t kNameBytes = 253, kTextBytes = 1000, kZonesShown = 64, kWaves = 50, kApprovals = 50;
@@ -22,14 +25,6 @@ std::string ShownText(kube::View value, std::size_t most = kNameBytes) { return 
 std::optional<WallTime> TimeIn(kube::View value) {
   const auto time = ParseTime(value.Str());
   return time ? std::optional(*time) : std::nullopt;
-}
-
-kube::View FindCondition(kube::View status, std::string_view type) {
-  kube::View found;
-  status["conditions"].ForEachElement([&](kube::View one) {
-    if (one["type"].Str() == type) found = one;
-  });
-  return found;
 }
 
 bool IsRestored(kube::View status) { return FindCondition(status, "Ready")["reason"].Str() == api::kKeyRestoredReason; }
@@ -234,7 +229,9 @@ ReleaseFacts ReadReleaseFacts(kube::View release) {
 std::optional<EvaluationFacts> ReadEvaluationFacts(kube::View release) {
   const kube::View status = release["status"];
   const std::string_view state = status["state"].Str();
-  if (state != "RollingOut" && state != "Paused" && state != "RolledOut") return std::nullopt;
+  using enum api::ReleaseState;
+  if (const auto known = api::ParseReleaseState(state); known != kRollingOut && known != kPaused && known != kRolledOut)
+    return std::nullopt;
   EvaluationFacts read{.release = ShownText(release["metadata"]["name"]),
                        .airlock = ShownText(release["spec"]["airlock"]),
                        .fails = FindCondition(status, "Evaluated")["status"].Str() == "False"};

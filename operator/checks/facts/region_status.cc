@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/conditions.h"
+#include "operator/api/find_condition.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
 
@@ -26,15 +27,6 @@ std::string BoundedTextAt(const Json& of, const char* name, std::size_t max_byte
   return BoundedText(MemberOrNull(of, name), max_bytes);
 }
 
-// Counts are whole numbers from zero on; anything else is no count.
-std::optional<std::uint64_t> CountIn(const Json& value) {
-  if (value.is_number_unsigned() || (value.is_number_integer() && value.get<std::int64_t>() >= 0))
-    return value.get<std::uint64_t>();
-  return std::nullopt;
-}
-
-std::optional<std::uint64_t> CountAt(const Json& of, const char* name) { return CountIn(MemberOrNull(of, name)); }
-
 std::uint64_t Sum(std::uint64_t a, std::uint64_t b) {
   return b > std::numeric_limits<std::uint64_t>::max() - a ? std::numeric_limits<std::uint64_t>::max() : a + b;
 }
@@ -53,24 +45,21 @@ std::vector<std::string> NamesIn(const Json& list, std::size_t most) {
   return names;
 }
 
-std::optional<RegionStatus::Condition> ConditionOf(const Json& conditions, std::string_view type) {
-  if (!conditions.is_array()) return std::nullopt;
-  for (const Json& one : conditions) {
-    if (MemberOrNull(one, "type") != type) continue;
-    return RegionStatus::Condition{BoundedTextAt(one, "status"), BoundedTextAt(one, "reason"),
-                                   BoundedTextAt(one, "message", kText), BoundedTextAt(one, "lastTransitionTime")};
-  }
-  return std::nullopt;
+std::optional<RegionStatus::Condition> ConditionOf(const Json& status, std::string_view type) {
+  const Json& one = api::FindCondition(status, type);
+  if (one.is_null()) return std::nullopt;
+  return RegionStatus::Condition{BoundedTextAt(one, "status"), BoundedTextAt(one, "reason"),
+                                 BoundedTextAt(one, "message", kText), BoundedTextAt(one, "lastTransitionTime")};
 }
 
 void ReadNodes(const Json& status, RegionStatus& region) {
   const Json& nodes = MemberOrNull(status, "nodes");
-  region.qualified = CountAt(nodes, "qualified");
-  region.outside = CountAt(nodes, "outside");
+  region.qualified = MemberCount(nodes, "qualified");
+  region.outside = MemberCount(nodes, "outside");
   if (const Json& zones = MemberOrNull(nodes, "zones"); zones.is_object()) {
     for (const auto& [zone, nodes_of_it] : zones.items()) {
       if (region.zones.size() == kZones) break;
-      if (const auto count = CountIn(nodes_of_it)) region.zones[Printable(zone, kName)] = *count;
+      if (const auto count = CountOrNothing(nodes_of_it)) region.zones[Printable(zone, kName)] = *count;
     }
   }
   std::map<std::string, std::uint64_t> reasons;
@@ -80,13 +69,13 @@ void ReadNodes(const Json& status, RegionStatus& region) {
   });
   region.reasons.assign(reasons.begin(), reasons.end());
   std::ranges::stable_sort(region.reasons, std::greater<>(), [](const auto& reason) { return reason.second; });
-  region.outside_omitted = CountAt(status, "outsideOmitted").value_or(0);
+  region.outside_omitted = MemberCount(status, "outsideOmitted").value_or(0);
 }
 
 void ReadChecks(const Json& checks, RegionStatus& region) {
   const auto seconds = [&](const char* name) {
     constexpr std::uint64_t kMaxSeconds = 31'536'000;
-    return std::chrono::seconds(std::min(CountAt(checks, name).value_or(0), kMaxSeconds));
+    return std::chrono::seconds(std::min(MemberCount(checks, name).value_or(0), kMaxSeconds));
   };
   const auto time = ParseTime(MemberText(checks, "time")), tested = ParseTime(region.last_held);
   // After a rollback, an older operator runs self-tests, and leaves these results as they were.
@@ -101,19 +90,19 @@ void ReadChecks(const Json& checks, RegionStatus& region) {
 
 void ReadViolations(const Json& status, RegionStatus& region) {
   const Json& audit = MemberOrNull(status, "audit");
-  region.audited = CountAt(audit, "objects");
-  region.violations = CountAt(audit, "violations");
+  region.audited = MemberCount(audit, "objects");
+  region.violations = MemberCount(audit, "violations");
   region.audit_left_out = BoundedTextAt(audit, "leftOut", kText);
   region.audited_at = BoundedTextAt(audit, "lastJudged");
   region.audit_outdated = MemberOrNull(audit, "outdated") == true;
   std::uint64_t sum = 0;
   ForFirst(MemberOrNull(status, "violations"), kRules, [&](const Json& one) {
     std::string rule = BoundedTextAt(one, "rule");
-    const auto count = CountAt(one, "count");
+    const auto count = MemberCount(one, "count");
     if (rule.empty() || !count) return;
     sum = Sum(sum, *count);
-    region.by_rule.push_back(
-        {std::move(rule), *count, "", NamesIn(MemberOrNull(one, "objects"), kObjects), CountAt(one, "objectsInAll")});
+    region.by_rule.push_back({std::move(rule), *count, "", NamesIn(MemberOrNull(one, "objects"), kObjects),
+                              MemberCount(one, "objectsInAll")});
   });
   std::ranges::stable_sort(region.by_rule, std::greater<>(), &RegionStatus::RuleCount::count);
   if (!region.violations && !region.by_rule.empty()) region.violations = sum;
@@ -136,31 +125,30 @@ RegionStatus ReadRegionStatus(const Json& object) {
   if (region.enforcement.empty()) region.enforcement = "Audit";  // the default, for a server that fills none in
   region.deleting = MemberOrNull(metadata, "deletionTimestamp").is_string();
 
-  const auto generation = CountAt(metadata, "generation"), observed = CountAt(status, "observedGeneration");
+  const auto generation = MemberCount(metadata, "generation"), observed = MemberCount(status, "observedGeneration");
   region.there = status.is_object() && !status.empty() && status != Json{{"observedGeneration", -1}};  // the default
   region.current = region.there && observed && generation == observed;
-  const Json& conditions = MemberOrNull(status, "conditions");
-  region.ready = ConditionOf(conditions, "Ready");
-  region.self_tested = ConditionOf(conditions, "SelfTested");
-  region.expiring = ConditionOf(conditions, "AttestationsExpiring");
-  region.fully_declared = ConditionOf(conditions, "FullyDeclared");
+  region.ready = ConditionOf(status, "Ready");
+  region.self_tested = ConditionOf(status, "SelfTested");
+  region.expiring = ConditionOf(status, "AttestationsExpiring");
+  region.fully_declared = ConditionOf(status, "FullyDeclared");
   ReadNodes(status, region);
   const Json& gate = MemberOrNull(status, "gate");
-  region.refused = CountAt(gate, "refused");
-  region.admitted = CountAt(gate, "admitted");
+  region.refused = MemberCount(gate, "refused");
+  region.admitted = MemberCount(gate, "admitted");
   region.last_held = BoundedTextAt(gate, "lastHeld");
   region.not_probed = NamesIn(MemberOrNull(gate, "notProbed"), kRules);
   ReadViolations(status, region);
   const Json& namespaces = MemberOrNull(status, "namespaces");
-  region.governed = CountAt(namespaces, "governed");
-  region.in_no_region = CountAt(namespaces, "inNoRegion");
+  region.governed = MemberCount(namespaces, "governed");
+  region.in_no_region = MemberCount(namespaces, "inNoRegion");
   region.names_in_no_region = NamesIn(MemberOrNull(namespaces, "namesInNoRegion"), kListed);
   ForFirst(MemberOrNull(namespaces, "mislabelled"), kListed, [&](const Json& one) {
     region.mislabelled.emplace_back(BoundedTextAt(one, "name"), BoundedTextAt(one, "region"));
   });
-  region.workloads = CountAt(status, "workloads");
-  region.pods_outside = CountAt(status, "podsOutside").value_or(0);
-  region.held_nodes = CountAt(MemberOrNull(status, "hold"), "nodes").value_or(0);
+  region.workloads = MemberCount(status, "workloads");
+  region.pods_outside = MemberCount(status, "podsOutside").value_or(0);
+  region.held_nodes = MemberCount(MemberOrNull(status, "hold"), "nodes").value_or(0);
   region.last_loss = BoundedTextAt(MemberOrNull(status, "hold"), "lastLoss");
   region.paused_until = BoundedTextAt(MemberOrNull(spec, "pause"), "until");
   region.pause_reason = BoundedTextAt(MemberOrNull(spec, "pause"), "reason", kText);

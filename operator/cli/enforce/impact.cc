@@ -10,6 +10,7 @@
 #include "operator/rules/pod_security.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
+#include "src/base/text.h"
 
 namespace rempart::cli {
 namespace {
@@ -17,10 +18,6 @@ namespace {
 constexpr std::size_t kMaxNameBytes = 600, kMaxMessageBytes = 700;
 constexpr std::size_t kMaxNamed = 5;
 constexpr std::string_view kNodeNameRule = "RP-101", kStaticPodRule = "RP-105", kNamespaceLabelRule = "RP-705";
-
-std::string Counted(std::size_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
 
 // "Deployment acme/web" for the pods of that Deployment.
 std::string WorkloadOf(const kube::Resource& resource, const Json& object) {

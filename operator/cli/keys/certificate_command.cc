@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/api/find_condition.h"
 #include "operator/api/key_destruction.h"
 #include "operator/cli/keys/destruction_command.h"
 #include "operator/cli/keys/destruction_objects.h"
@@ -48,10 +49,7 @@ Result<std::vector<StoredCertificate>> ListStoredCertificates(const DestructionA
     if (spec["namespace"].Str() != arguments.ns || spec["name"].Str() != arguments.name) return;
     if (status["certificate"].Str().empty()) return;
     if (!request.empty() && spec["request"].Str() != request) return;
-    bool restored = false;
-    status["conditions"].ForEachElement([&](kube::View condition) {
-      if (condition["type"].Str() == "Ready") restored = condition["reason"].Str() == api::kKeyRestoredReason;
-    });
+    const bool restored = api::FindCondition(status, "Ready")["reason"].Str() == api::kKeyRestoredReason;
     found.push_back({std::string(status["certificate"].Str()), std::string(spec["request"].Str()),
                      std::string(status["destroyedAt"].Str()), restored});
   };

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/api/find_condition.h"
 #include "operator/api/names.h"
 #include "operator/api/version_ranges.h"
 #include "operator/cli/common/layout.h"
@@ -24,11 +25,6 @@ constexpr std::size_t kMaxKeyCell = 4096;
 std::string KeyCell(const Json& value, const char* unset = "-") {
   const std::string text = value.is_number() ? value.dump() : Printable(TextOrEmpty(value), kMaxKeyCell);
   return text.empty() ? unset : text;
-}
-
-Json ArrayAt(const Json& value, std::initializer_list<const char*> path) {
-  const Json& found = ValueAt(value, path);
-  return found.is_array() ? found : Json::array();
 }
 
 // The JSON output. Tables are made from it too.
@@ -145,11 +141,7 @@ std::int64_t LatestVersionOf(const Json& key) {
   return latest.is_number_integer() ? latest.get<std::int64_t>() : 0;
 }
 
-Json ReadyConditionOf(const Json& object) {
-  for (const Json& condition : ArrayAt(object, {"status", "conditions"}))
-    if (MemberText(condition, "type") == "Ready") return condition;
-  return nullptr;
-}
+Json ReadyConditionOf(const Json& object) { return api::FindCondition(ValueAt(object, {"status"}), "Ready"); }
 
 CommandResult ListKeys(const KeyArguments& arguments, const KeyCommandDeps& deps) {
   Json keys = Json::array();

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <nlohmann/json.hpp>
 
+#include "operator/api/find_condition.h"
 #include "operator/api/names.h"
 #include "operator/api/sovereign_region.h"
 #include "src/base/json_members.h"
@@ -38,12 +39,10 @@ std::string ReasonAndMessage(const Json& state) {
 std::string DescribePodOutage(const Json& pod) {
   if (!ValueAt(pod, {"metadata", "deletionTimestamp"}).is_null()) return "is terminating";
   const Json& status = ValueAt(pod, {"status"});
-  for (const Json& condition : ValueAt(status, {"conditions"})) {
-    const std::string type = MemberText(condition, "type");
-    const bool is_true = MemberText(condition, "status") == "True";
-    if (type == "Ready" && is_true) return "";
-    if (type == "PodScheduled" && !is_true) return fmt::format("is Pending ({})", ReasonAndMessage(condition));
-  }
+  if (MemberText(api::FindCondition(status, "Ready"), "status") == "True") return "";
+  if (const Json& scheduled = api::FindCondition(status, "PodScheduled");
+      !scheduled.is_null() && MemberText(scheduled, "status") != "True")
+    return fmt::format("is Pending ({})", ReasonAndMessage(scheduled));
   for (const char* list : {"initContainerStatuses", "containerStatuses"}) {
     for (const Json& container : ValueAt(status, {list})) {
       const Json& terminated = ValueAt(container, {"state", "terminated"});

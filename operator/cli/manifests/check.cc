@@ -108,8 +108,8 @@ void JudgeManifest(manifest::Manifest manifest, const CheckInput& input, const s
     for (Violation& violation : *violations) {
       std::string field = FieldInManifest(prefix, violation.field);
       const int line = manifest.LineOf(field);
-      report.findings.push_back(
-          {index, line, std::move(violation.rule), std::move(field), std::move(violation.message)});
+      report.findings.push_back({index, line, std::move(violation.rule), std::move(field), std::move(violation.message),
+                                 std::move(violation.parts)});
     }
   });
   for (const std::string& field : unreadable) complain(field, " is not an object");

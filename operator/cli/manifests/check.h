@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/rules/finding_parts.h"
 #include "src/base/json.h"
 #include "src/base/result.h"
 #include "src/kube/label_selector.h"
@@ -17,9 +18,10 @@
 namespace rempart::cli {
 
 struct Violation {
-  std::string rule;     // "RP-101"
-  std::string field;    // "spec.containers[0].image", relative to the judged object; "" is the object
-  std::string message;  // what was found, what to do
+  std::string rule;             // "RP-101"
+  std::string field;            // "spec.containers[0].image", relative to the judged object; "" is the object
+  std::string message;          // what was found, what to do
+  rules::FindingParts parts{};  // of the message; empty if no rule wrote it
 };
 
 // All that speaks against an object as the API server would get it: with apiVersion and kind, and with
@@ -67,6 +69,7 @@ struct Finding {
   std::string rule;
   std::string field;  // in the manifest's own terms: "spec.template.spec.containers[0].image"
   std::string message;
+  rules::FindingParts parts{};
 };
 
 // Input that could not be judged.

@@ -8,22 +8,10 @@
 #include <tuple>
 #include <utility>
 
+#include "src/base/text.h"
+
 namespace rempart::cli {
 namespace {
-
-// A finding's message taken apart: "<found> <wrong>; <change>".
-struct Parts {
-  std::string found, wrong, change;
-};
-
-Parts PartsOf(const std::string& message, const std::string& wrong) {
-  const auto at = wrong.empty() ? message.npos : message.find(wrong);
-  if (at == message.npos) return {"", message, ""};
-  Parts parts{message.substr(0, at), wrong, message.substr(at + wrong.size())};
-  while (parts.found.ends_with(' ')) parts.found.pop_back();
-  parts.change.erase(0, std::min(parts.change.find_first_not_of(" ;"), parts.change.size()));
-  return parts;
-}
 
 // Returns docker.io for "nginx:1", as distribution/reference does.
 std::string RegistryOf(const std::string& image) {
@@ -48,24 +36,23 @@ bool IsImage(const Finding& finding) {
   return finding.field.ends_with(".image") || finding.field.ends_with(".image.reference");
 }
 
-std::string Plural(std::size_t n, const std::string& name) {
+// "runAsNonRoot" and "volumes" have no plural.
+std::string CountedFields(std::size_t n, const std::string& name) {
   const bool is_word = std::ranges::all_of(name, [](char c) { return c >= 'a' && c <= 'z'; });
-  const bool as_it_is = n == 1 || name.ends_with('s') || !is_word;  // "runAsNonRoot" has no plural
-  return fmt::format("{} {}{}", n, name, as_it_is ? "" : name.ends_with("ss") ? "es" : "s");
+  return is_word && !name.ends_with('s') ? Counted(n, name) : fmt::format("{} {}", n, name);
 }
 
 }  // namespace
 
-std::vector<Cause> CausesOf(const CheckReport& report, const std::vector<RuleText>& rules) {
-  std::map<std::string, std::string> wrong;
-  for (const RuleText& rule : rules) wrong[rule.id] = rule.summary;
+std::vector<Cause> CausesOf(const CheckReport& report) {
   // Maps the key that findings with the same fix share to an index into `causes`.
   std::map<std::tuple<std::string, std::string, std::string, std::string>, std::size_t> known;
   std::vector<Cause> causes;
   std::vector<std::string> groups;
   for (std::size_t i = 0; i < report.findings.size(); ++i) {
     const Finding& finding = report.findings[i];
-    Parts parts = PartsOf(finding.message, wrong[finding.rule]);
+    rules::FindingParts parts = finding.parts;
+    if (parts.wrong.empty()) parts.wrong = finding.message;
     // Group images by registry, because all images of a registry have the same fix.
     const std::string group =
         IsImage(finding) && !parts.found.empty() ? RegistryOf(parts.found) : NameOf(finding.field);
@@ -84,9 +71,9 @@ std::vector<Cause> CausesOf(const CheckReport& report, const std::vector<RuleTex
     const Finding& first = report.findings[cause.findings.front()];
     const std::size_t n = cause.findings.size();
     if (IsImage(first)) {
-      cause.what = Plural(n, "image") + (groups[i] == "image" || groups[i] == "reference" ? "" : " from " + groups[i]);
+      cause.what = Counted(n, "image") + (groups[i] == "image" || groups[i] == "reference" ? "" : " from " + groups[i]);
     } else {
-      cause.what = groups[i].empty() ? Plural(n, "object") : Plural(n, groups[i]);
+      cause.what = groups[i].empty() ? Counted(n, "object") : CountedFields(n, groups[i]);
     }
   }
   std::ranges::stable_sort(causes, std::greater<>(), [](const Cause& cause) { return cause.findings.size(); });

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "operator/cli/manifests/check.h"
-#include "operator/cli/manifests/check_output.h"
 
 namespace rempart::cli {
 
@@ -19,8 +18,7 @@ struct Cause {
   std::vector<std::size_t> findings;  // of CheckReport::findings, in its order
 };
 
-// Returns the causes, those with the most findings first. `rules` are used to split each message into its parts. The
-// message of any other rule is a cause of its own.
-std::vector<Cause> CausesOf(const CheckReport& report, const std::vector<RuleText>& rules);
+// Returns the causes, those with the most findings first. A message without parts is a cause of its own.
+std::vector<Cause> CausesOf(const CheckReport& report);
 
 }  // namespace rempart::cli

@@ -16,8 +16,6 @@ namespace {
 
 constexpr std::size_t kMaxText = 4000;
 
-std::string Count(std::size_t n, std::string_view what) { return fmt::format("{} {}{}", n, what, n == 1 ? "" : "s"); }
-
 bool Installs(const CheckedObject& object) { return !object.how_to_render.empty(); }
 
 std::ptrdiff_t WithoutRule(const CheckReport& report) {
@@ -115,9 +113,10 @@ std::string Text(const Finding& finding) {
 std::string Summary(const CheckReport& report) {
   std::set<std::size_t> concerned;
   for (const Finding& finding : report.findings) concerned.insert(finding.object);
-  std::string text = report.findings.empty() ? "no violations in " + Count(report.objects.size(), "object")
-                                             : fmt::format("{} in {} of {}", Count(report.findings.size(), "violation"),
-                                                           concerned.size(), Count(report.objects.size(), "object"));
+  std::string text = report.findings.empty()
+                         ? "no violations in " + Counted(report.objects.size(), "object")
+                         : fmt::format("{} in {} of {}", Counted(report.findings.size(), "violation"), concerned.size(),
+                                       Counted(report.objects.size(), "object"));
   const auto judged = static_cast<std::size_t>(std::ranges::count_if(report.objects, &CheckedObject::judged));
   if (const auto others = std::ranges::count_if(report.objects, Installs); others > 0)
     text += fmt::format(", {} that install{} other objects", others, others == 1 ? "s" : "");
@@ -125,8 +124,8 @@ std::string Summary(const CheckReport& report) {
     text += fmt::format(", {} of kinds that no rule applies to", without);
   if (judged != report.objects.size())
     text += fmt::format(", {} in no region or exempt, and not evaluated", report.objects.size() - judged);
-  if (!report.problems.empty()) text += ", " + Count(report.problems.size(), "problem");
-  return text + " (" + Count(report.files.size(), "file") + ")";
+  if (!report.problems.empty()) text += ", " + Counted(report.problems.size(), "problem");
+  return text + " (" + Counted(report.files.size(), "file") + ")";
 }
 
 }  // namespace formats

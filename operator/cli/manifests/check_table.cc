@@ -8,6 +8,7 @@
 #include "operator/cli/common/layout.h"
 #include "operator/cli/manifests/check_causes.h"
 #include "operator/cli/manifests/check_formats.h"
+#include "operator/cli/manifests/check_output.h"
 #include "src/base/printable.h"
 
 namespace rempart::cli::formats {
@@ -36,7 +37,7 @@ std::string PlaceText(const CheckReport& report, const CheckedObject& object, in
 std::string Causes(const CheckReport& report, const CheckOutput& output) {
   std::string text;
   const std::size_t width = output.page.width;
-  for (const Cause& cause : CausesOf(report, output.rules)) {
+  for (const Cause& cause : CausesOf(report)) {
     text += Wrapped(Painted(Ink::kBad, OneLine(cause.rule), output.page.color) + "  ",
                     OneLine(cause.what + ": " + cause.wrong), kIndent, width);
     const std::string gap(kIndent, ' ');

@@ -9,6 +9,7 @@
 #include "operator/rules/kinds.h"
 #include "src/base/nearest.h"
 #include "src/base/printable.h"
+#include "src/base/text.h"
 
 namespace rempart::cli {
 namespace {
@@ -74,19 +75,12 @@ const std::vector<Group>& Groups() {
   return groups;
 }
 
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  std::ranges::transform(lower, lower.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
-  return lower;
-}
-
 // Suggests a name that differs only by case, by a final s, or by a few letters.
 std::optional<std::string> Meant(std::string_view kind, const std::vector<std::string_view>& known) {
-  const std::string lower = Lower(kind);
+  const std::string lower = LowerAscii(kind);
   std::vector<std::string> low;
   for (const std::string_view one : known) {
-    low.push_back(Lower(one));
+    low.push_back(LowerAscii(one));
     if (low.back() == lower || low.back() + "s" == lower) return std::string(one);
   }
   const auto near = Nearest(lower, low);
@@ -160,9 +154,9 @@ std::string WhyNoKind(std::string_view api_version, std::string_view kind) {
     if (Nearest(std::string(group), {std::string(one.name)}) && group.substr(0, 4) == one.name.substr(0, 4))
       return fmt::format("there is no API group {}: did you mean {}?", Printable(group, kShownOfKind), one.version);
   }
-  const std::string lower = Lower(kind);
+  const std::string lower = LowerAscii(kind);
   for (const rules::Kind& one : rules::Kinds())
-    if (one.resource.group == group && one.resource.kind != kind && Lower(one.resource.kind) == lower)
+    if (one.resource.group == group && one.resource.kind != kind && LowerAscii(one.resource.kind) == lower)
       return no_kind(fmt::format(": did you mean {}?", one.resource.kind));
   return "";
 }

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "operator/airlock/rollout/version.h"
+#include "operator/api/release_state.h"
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
 #include "operator/cli/release/release_actions.h"
@@ -15,6 +16,12 @@
 
 namespace rempart::cli {
 namespace {
+
+using api::ReleaseState;
+
+std::optional<ReleaseState> StoredState(const Json& release) {
+  return api::ParseReleaseState(TextView(ValueAt(release, {"status", "state"})));
+}
 
 // These fields have no default, so GitOps tools leave them alone unless a manifest has them.
 CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
@@ -29,14 +36,10 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
     said += " is aborted: workloads roll back to the previous release, if there is one\n";
   } else {
     if (!release) return Unusable(release.error());
-    const std::string state = TextAtPointer(*release, "/status/state");
     spec = {{"paused", nullptr}, {"aborted", nullptr}};
-    const bool retry = state == "WentBack" || state == "Aborted" || state == "Stopped" || state == "GoingBack" ||
-                       state == "Superseded";
-    if (retry) {
-      const Json::json_pointer attempt("/status/attempt");
-      const int before =
-          release->contains(attempt) && release->at(attempt).is_number_integer() ? release->at(attempt).get<int>() : 1;
+    const ReleaseState state = StoredState(*release).value_or(ReleaseState::kPending);
+    if (state == ReleaseState::kRollingBack || (api::IsFinal(state) && state != ReleaseState::kRolledOut)) {
+      const int before = std::max(MemberInt(ValueAt(*release, {"status"}), "attempt"), 1);
       spec["attempt"] = before + 1;
       said += fmt::format(" is retried as attempt {}, which needs new approvals\n", before + 1);
     } else {
@@ -65,19 +68,19 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
   });
   const auto version = [](const Json& one) { return TextAtPointer(one, "/spec/version"); };
   const auto state = [](const Json& one) {
-    return ValueAt(one, {"spec", "aborted"}) == true ? "Aborted" : TextAtPointer(one, "/status/state");
+    return ValueAt(one, {"spec", "aborted"}) == true ? ReleaseState::kAborted : StoredState(one);
   };
   // Abort waiting releases first, or they would start. Then the oldest, so that no workload stops at a release in
   // between.
   std::ranges::sort(*releases, [&](const Json& a, const Json& b) {
-    const bool a_waits = state(a) == "Waiting", b_waits = state(b) == "Waiting";
+    const bool a_waits = state(a) == ReleaseState::kWaiting, b_waits = state(b) == ReleaseState::kWaiting;
     return a_waits != b_waits ? a_waits : airlock::CompareVersions(version(a), version(b)) < 0;
   });
   std::set<std::string> airlocks;
   std::vector<std::string> targets;
   for (const Json& one : *releases) {
     airlocks.insert(TextAtPointer(one, "/spec/airlock"));
-    if (state(one) == "RolledOut" && TextAtPointer(one, "/metadata/deletionTimestamp").empty())
+    if (state(one) == ReleaseState::kRolledOut && TextAtPointer(one, "/metadata/deletionTimestamp").empty())
       targets.push_back(version(one));
   }
   if (airlocks.size() > 1)
@@ -93,9 +96,12 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
   std::string& said = result.output;
   const Json abort = {{"spec", {{"aborted", true}}}};
   for (const Json& one : *releases) {
-    const std::string name = TextAtPointer(one, "/metadata/name"), now = state(one);
-    const bool may_run = now == "RolledOut" || now == "RollingOut" || now == "Paused" || now == "Waiting" ||
-                         ((now == "Pending" || now == "Superseded") && !TextAtPointer(one, "/status/region").empty());
+    const std::string name = TextAtPointer(one, "/metadata/name");
+    const auto now = state(one);
+    const bool may_run = now == ReleaseState::kRolledOut || now == ReleaseState::kRollingOut ||
+                         now == ReleaseState::kPaused || now == ReleaseState::kWaiting ||
+                         ((now == ReleaseState::kPending || now == ReleaseState::kSuperseded) &&
+                          !TextAtPointer(one, "/status/region").empty());
     if (!may_run || airlock::CompareVersions(version(one), arguments.to) <= 0) continue;
     const auto conflict = FindGitConflict(one, abort);
     if (!arguments.dry_run)

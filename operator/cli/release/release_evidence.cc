@@ -20,8 +20,6 @@
 namespace rempart::cli {
 namespace {
 
-using airlock::MemberList;
-using airlock::MemberTexts;
 using evidence::RatedFinding;
 
 constexpr std::size_t kShownEntries = 20;  // of each list, without --all

@@ -12,6 +12,7 @@
 #include "operator/cli/release/release_actions.h"
 #include "operator/cli/release/release_chart.h"
 #include "operator/cli/release/release_evidence.h"
+#include "src/base/json_members.h"
 #include "src/base/printable.h"
 
 namespace rempart::cli {
@@ -19,15 +20,9 @@ namespace {
 
 constexpr std::size_t kMaxReleaseText = 1000;
 
-const Json& List(const Json& object, const char* pointer) {
-  static const Json kNone = Json::array();
-  const Json::json_pointer at(pointer);
-  return object.contains(at) && object.at(at).is_array() ? object.at(at) : kNone;
-}
-
 std::string WavesOf(const Json& release) {
   std::string text;
-  for (const Json& wave : List(release, "/status/waves")) {
+  for (const Json& wave : ArrayAt(release, {"status", "waves"})) {
     text +=
         fmt::format("{}{} {}", text.empty() ? "" : ", ", TextAtPointer(wave, "/name"), TextAtPointer(wave, "/state"));
     if (TextAtPointer(wave, "/state") == "Updating")
@@ -50,10 +45,10 @@ std::string DescribeMetricCheck(const Json& check) {
 std::string ProgressBar(const Json& wave, WallTime now, bool color) {
   constexpr int kCells = 20;
   const std::string state = TextAtPointer(wave, "/state");
-  const auto begun = airlock::MemberTime(wave, "soakStarted"), until = airlock::MemberTime(wave, "soakUntil");
-  const int total = airlock::MemberInt(wave, "total");
+  const auto begun = MemberTime(wave, "soakStarted"), until = MemberTime(wave, "soakUntil");
+  const int total = MemberInt(wave, "total");
   double part = state == "Done" ? 1 : 0;
-  if ((state == "Updating" || state == "Broken") && total > 0) part = 0.5 * airlock::MemberInt(wave, "updated") / total;
+  if ((state == "Updating" || state == "Broken") && total > 0) part = 0.5 * MemberInt(wave, "updated") / total;
   if (state == "Soaking")
     part = begun && until && *until > *begun
                ? 0.5 + 0.49 * std::clamp(std::chrono::duration<double>(now - *begun) / (*until - *begun), 0.0, 1.0)
@@ -69,8 +64,8 @@ std::string DescribeWave(const Json& wave, std::size_t most_workloads) {
                   TextAtPointer(wave, "/state"), TextAtPointer(wave, "/updated"), TextAtPointer(wave, "/total"));
   if (const std::string until = TextAtPointer(wave, "/soakUntil"); !until.empty()) text += ", soaking until " + until;
   text += "\n";
-  for (const Json& check : List(wave, "/gates")) text += DescribeMetricCheck(check);
-  const Json& workloads = List(wave, "/workloads");
+  for (const Json& check : ArrayAt(wave, {"gates"})) text += DescribeMetricCheck(check);
+  const Json& workloads = ArrayAt(wave, {"workloads"});
   const std::size_t shown = std::min(workloads.size(), most_workloads);
   for (std::size_t i = 0; i < shown; ++i) {
     const std::string runs = TextAtPointer(workloads[i], "/runs");
@@ -78,7 +73,7 @@ std::string DescribeWave(const Json& wave, std::size_t most_workloads) {
         fmt::format("    {} {}: {}{}\n", TextAtPointer(workloads[i], "/state"), TextAtPointer(workloads[i], "/name"),
                     TextAtPointer(workloads[i], "/reason"), runs.empty() ? "" : ", its template has " + runs);
   }
-  if (const std::size_t more = workloads.size() - shown + airlock::MemberInt(wave, "unnamed"); more > 0)
+  if (const std::size_t more = workloads.size() - shown + MemberInt(wave, "unnamed"); more > 0)
     text += fmt::format("    and {} more\n", more);
   return text;
 }
@@ -91,36 +86,36 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
   text += fmt::format("State:     {}\n", TextAtPointer(release, "/status/state"));
   if (const std::string why = TextAtPointer(release, "/status/message"); !why.empty())
     text += "           " + why + "\n";
-  for (const Json& condition : List(release, "/status/conditions")) {
+  for (const Json& condition : ArrayAt(release, {"status", "conditions"})) {
     const std::string type = TextAtPointer(condition, "/type");
     if (type != "Verified" && type != "Approved" && type != "Released" && type != "Evaluated" && type != "Promoted")
       continue;
     text += fmt::format("{:<10} {}: {}\n", type + ":", TextAtPointer(condition, "/status"),
                         TextAtPointer(condition, "/message"));
     if (type == "Verified")
-      for (const Json& key : List(release, "/status/keys"))
+      for (const Json& key : ArrayAt(release, {"status", "keys"}))
         if (TextAtPointer(key, "/id") != api::SignerIdentity::kUnsignedId)
           text += fmt::format("           image {} by key {} ({}){}\n", TextAtPointer(key, "/image"),
                               TextAtPointer(key, "/name"), TextAtPointer(key, "/id"),
                               ValueAt(key, {"trusted"}) == true ? "" : ", no longer accepted");
     if (type == "Approved")
-      for (const Json& approval : List(release, "/status/approvals"))
+      for (const Json& approval : ArrayAt(release, {"status", "approvals"}))
         text += fmt::format("           {}  {}\n", TextAtPointer(approval, "/at"), TextAtPointer(approval, "/name"));
   }
   if (const std::string why = TextAtPointer(release, "/spec/urgent/reason"); !why.empty())
     text += "Urgent:    " + why + "\n";
   text += "Images:\n";
-  for (const Json& image : List(release, "/spec/images"))
+  for (const Json& image : ArrayAt(release, {"spec", "images"}))
     text += fmt::format("  {}  {}\n", TextAtPointer(image, "/name"), TextAtPointer(image, "/ref"));
   if (const std::string chart = TextAtPointer(release, "/spec/chart/ref"); !chart.empty())
     text += "Chart:     " + chart + "\n";
   if (!live) text += DescribeChecks(ValueAt(release, {"status", "evaluation"}));
-  if (!List(release, "/status/waves").empty()) text += "Waves:\n";
+  if (!ArrayAt(release, {"status", "waves"}).empty()) text += "Waves:\n";
   constexpr std::size_t kOnScreen = 5;
-  for (const Json& wave : List(release, "/status/waves"))
+  for (const Json& wave : ArrayAt(release, {"status", "waves"}))
     text += "  " + (live ? ProgressBar(wave, *live, color) : "") +
             DescribeWave(wave, live ? kOnScreen : airlock::kMaxNamedWorkloads);
-  for (const Json& notification : List(release, "/status/notices")) {
+  for (const Json& notification : ArrayAt(release, {"status", "notices"})) {
     text += fmt::format("Notify:    {} of {}: {}", TextAtPointer(notification, "/to"),
                         TextAtPointer(notification, "/event"), TextAtPointer(notification, "/state"));
     if (const std::string why = TextAtPointer(notification, "/message"); !why.empty()) text += ", " + why;
@@ -180,7 +175,7 @@ CommandResult DescribeRelease(const ReleaseArguments& arguments, const ReleaseDe
     if (std::exchange(shown, text) != text) deps.show(text);
     if (!found || TextAtPointer(*found, "/status/observedGeneration") != TextAtPointer(*found, "/metadata/generation"))
       continue;
-    if (const auto state = airlock::ParseState(TextAtPointer(*found, "/status/state"));
+    if (const auto state = airlock::ParseReleaseState(TextAtPointer(*found, "/status/state"));
         state && airlock::IsFinal(*state))
       return {"", "", *state == airlock::State::kRolledOut ? 0 : 1};
   }
@@ -193,7 +188,7 @@ CommandResult ShowHistory(const ReleaseArguments& arguments, const ReleaseDeps& 
   for (const Json& one : *airlocks) {
     const std::string name = TextAtPointer(one, "/metadata/name");
     if (!arguments.airlock.empty() && arguments.airlock != name) continue;
-    for (const Json& entry : List(one, "/status/history"))
+    for (const Json& entry : ArrayAt(one, {"status", "history"}))
       if (entry.is_object() && (arguments.channel.empty() || arguments.channel == TextAtPointer(entry, "/channel")))
         entries.emplace_back(entry)["airlock"] = name;
   }
@@ -203,7 +198,7 @@ CommandResult ShowHistory(const ReleaseArguments& arguments, const ReleaseDeps& 
       {"AIRLOCK", "CHANNEL", "VERSION", "STATE", "SINCE", "APPROVERS", "NOTE"}};
   for (const Json& entry : std::views::reverse(entries)) {
     std::string approvers, note = TextAtPointer(entry, "/message");
-    for (const Json& approval : List(entry, "/approvals"))
+    for (const Json& approval : ArrayAt(entry, {"approvals"}))
       approvers += (approvers.empty() ? "" : ",") + TextAtPointer(approval, "/name");
     if (const std::string urgent = TextAtPointer(entry, "/urgent"); !urgent.empty())
       note += (note.empty() ? "urgent: " : "; urgent: ") + urgent;

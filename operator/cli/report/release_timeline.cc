@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "operator/api/names.h"
+#include "operator/api/release_state.h"
 #include "src/base/text.h"
 
 namespace rempart::cli {
@@ -40,24 +41,41 @@ std::vector<checks::ReleaseFacts> AllAttempts(const checks::Facts& facts) {
   return all;
 }
 
-const char* StateStyle(const std::string& state) {
-  if (state == "RolledOut") return "shown";
-  if (state == "GoingBack" || state == "WentBack" || state == "Stopped" || state == "Aborted") return "violated";
-  return state == "Superseded" ? "not-covered" : "not-shown";
+const char* StateStyle(const std::string& text) {
+  using enum api::ReleaseState;
+  const api::ReleaseState state = api::ParseReleaseState(text).value_or(kPending);
+  if (state == kRolledOut) return "shown";
+  if (api::IsWithdrawn(state) || state == kStopped) return "violated";
+  return state == kSuperseded ? "not-covered" : "not-shown";
 }
 
-std::string StateText(const std::string& state, const ReportPage& page) {
-  if (state == "Pending") return page.Say("Pending", "En attente");
-  if (state == "Waiting") return page.Say("Waiting for another release", "En attente d'une autre version");
-  if (state == "RollingOut") return page.Say("Rolling out", "En déploiement");
-  if (state == "Paused") return page.Say("Paused", "En pause");
-  if (state == "RolledOut") return page.Say("Rolled out", "Déployée");
-  if (state == "GoingBack") return page.Say("Rolling back", "Retour arrière en cours");
-  if (state == "WentBack") return page.Say("Rolled back", "Retour arrière effectué");
-  if (state == "Stopped") return page.Say("Stopped", "Arrêtée");
-  if (state == "Aborted") return page.Say("Aborted", "Abandonnée");
-  if (state == "Superseded") return page.Say("Superseded", "Remplacée");
-  return state;
+std::string StateText(const std::string& text, const ReportPage& page) {
+  using enum api::ReleaseState;
+  const auto state = api::ParseReleaseState(text);
+  if (!state) return text;
+  switch (*state) {
+    case kPending:
+      return page.Say("Pending", "En attente");
+    case kWaiting:
+      return page.Say("Waiting for another release", "En attente d'une autre version");
+    case kRollingOut:
+      return page.Say("Rolling out", "En déploiement");
+    case kPaused:
+      return page.Say("Paused", "En pause");
+    case kRolledOut:
+      return page.Say("Rolled out", "Déployée");
+    case kRollingBack:
+      return page.Say("Rolling back", "Retour arrière en cours");
+    case kRolledBack:
+      return page.Say("Rolled back", "Retour arrière effectué");
+    case kStopped:
+      return page.Say("Stopped", "Arrêtée");
+    case kAborted:
+      return page.Say("Aborted", "Abandonnée");
+    case kSuperseded:
+      return page.Say("Superseded", "Remplacée");
+  }
+  return text;
 }
 
 void WriteEvent(const checks::ReleaseEvent& event, ReportPage& page) {

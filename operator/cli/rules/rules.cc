@@ -97,14 +97,15 @@ class RegionJudge {
       if (!violations) violations.emplace();
       const bool placed =
           of_workload || (selector_is_added_ && gate == rules::Gate::kPods && rules::IsGivenSelector(object));
-      for (auto& [rule, field, message] :
+      for (auto& [rule, field, message, parts] :
            rules::Judge(placed ? of_placed_pods_ : all_, language_, parameters_, {gate, &object, nullptr, nullptr}))
-        violations->push_back({std::move(rule), std::move(field), std::move(message)});
+        violations->push_back({std::move(rule), std::move(field), std::move(message), std::move(parts)});
     }
     if (kind == "Pod" && (of_workload || group.empty()) && pod_security_ != api::RegionRules::PodSecurity::kUnmanaged) {
       if (!violations) violations.emplace();
-      for (auto& [rule, field, message] : rules::EvaluatePodSecurity(pod_security_, language_, object, kube_minor_))
-        violations->push_back({std::move(rule), std::move(field), std::move(message)});
+      for (auto& [rule, field, message, parts] :
+           rules::EvaluatePodSecurity(pod_security_, language_, object, kube_minor_))
+        violations->push_back({std::move(rule), std::move(field), std::move(message), std::move(parts)});
     }
     const auto gates = GatesOf(group, kind);
     const auto operators = std::ranges::find_first_of(kOperators, gates, {}, &Operators::gate);
@@ -115,9 +116,9 @@ class RegionJudge {
     if (!IsOurs(operators->gate, object)) return violations;
     static const Json kByNobody = {{"operation", "CREATE"},
                                    {"userInfo", {{"username", ""}, {"groups", Json::array()}}}};
-    for (auto& [rule, field, message] :
+    for (auto& [rule, field, message, parts] :
          rules::Judge(its->second, language_, parameters_, {operators->gate, &object, nullptr, &kByNobody}))
-      violations->push_back({std::move(rule), std::string(operators->field), std::move(message)});
+      violations->push_back({std::move(rule), std::string(operators->field), std::move(message), std::move(parts)});
     return violations;
   }
 
@@ -185,13 +186,12 @@ Result<Judge> JudgeBy(const api::SovereignRegion& region, const JudgeSettings& s
 namespace {
 
 std::vector<RuleText> TextsOf(const std::vector<rules::Rule>& all, api::RegionRules::Language language) {
-  const bool french = language == api::RegionRules::Language::kFrench;
   std::vector<RuleText> texts;
   texts.reserve(all.size());
-  for (const auto& rule : all)
-    texts.push_back({rule.id, french ? rule.wrong.fr : rule.wrong.en,
-                     fmt::format("{} ({})", french ? rule.fix.fr : rule.fix.en, rule.clauses),
-                     rules::FindingOf(rule, language, "")});
+  for (const auto& rule : all) {
+    rules::FindingParts parts = rules::PartsOf(rule, language, "");
+    texts.push_back({rule.id, std::move(parts.wrong), std::move(parts.change), rules::FindingOf(rule, language, "")});
+  }
   return texts;
 }
 

@@ -11,6 +11,7 @@
 #include <set>
 #include <vector>
 
+#include "operator/api/find_condition.h"
 #include "operator/api/key_destruction.h"
 #include "operator/api/names.h"
 #include "operator/cli/verify/folder_writer.h"
@@ -23,11 +24,7 @@ namespace rempart::cli {
 namespace {
 
 bool SaysKeyRestored(kube::View status) {
-  bool restored = false;
-  status["conditions"].ForEachElement([&](kube::View condition) {
-    if (condition["type"].Str() == "Ready") restored = condition["reason"].Str() == api::kKeyRestoredReason;
-  });
-  return restored;
+  return api::FindCondition(status, "Ready")["reason"].Str() == api::kKeyRestoredReason;
 }
 
 // Reads the documents that Kubernetes objects hold, a page of objects at a time.

@@ -86,7 +86,7 @@ Status ReadApprovalClaim(std::string_view payload, CheckedDocument& document) {
     return Fail(Error::Invalid(fmt::format("statement: expected an in-toto statement with the predicateType {} or {}",
                                            airlock::kApprovalPredicate, airlock::kRestorePredicate)));
   const Json& predicate = ValueAt(*statement, {"predicate"});
-  const auto expires_at = airlock::MemberTime(predicate, "expiresAt");
+  const auto expires_at = MemberTime(predicate, "expiresAt");
   ApprovalClaim claim{.decision = restores ? "restore" : "approve",
                       .cluster = MemberText(predicate, "cluster"),
                       .airlock = MemberText(predicate, "airlock"),
@@ -95,21 +95,20 @@ Status ReadApprovalClaim(std::string_view payload, CheckedDocument& document) {
                       .uid = MemberText(predicate, "uid"),
                       .channel = MemberText(predicate, "channel"),
                       .version = MemberText(predicate, "version"),
-                      .attempt = airlock::MemberInt(predicate, "attempt"),
+                      .attempt = MemberInt(predicate, "attempt"),
                       .urgent = FindMember(predicate, "urgent") != nullptr};
   if (!expires_at || claim.cluster.empty() || claim.airlock.empty() || (!restores && claim.release.empty()))
     return Fail(Error::Invalid("statement.predicate: lacks its cluster, airlock, release or expiresAt"));
   claim.expires_at = *expires_at;
-  for (const Json& image : airlock::MemberList(*statement, "subject")) {
+  for (const Json& image : MemberList(*statement, "subject")) {
     const std::string digest = "sha256:" + TextOrEmpty(ValueAt(image, {"digest", "sha256"}));
     if (!IsSha256Digest(digest)) return Fail(Error::Invalid("statement.subject: expected a SHA-256 for each image"));
     claim.images.push_back(MemberText(image, "name") + "@" + digest);
   }
   if (!restores && (claim.images.empty() || claim.uid.empty()))
     return Fail(Error::Invalid("statement: lacks the release's images or uid"));
-  for (const Json& finding : airlock::MemberList(predicate, "accepted"))
-    claim.accepted.push_back(MemberText(finding, "id"));
-  for (const Json& release : airlock::MemberList(predicate, "releases"))
+  for (const Json& finding : MemberList(predicate, "accepted")) claim.accepted.push_back(MemberText(finding, "id"));
+  for (const Json& release : MemberList(predicate, "releases"))
     (ValueAt(release, {"proven"}) == true ? claim.restored : claim.excluded).push_back(MemberText(release, "release"));
   // Approvers sign days apart, so these differ between approvals of the same thing.
   for (const char* member : {"expiresAt", "evidence", "accepted", "rules"}) (*statement)["predicate"].erase(member);

@@ -12,6 +12,7 @@
 #include "operator/airlock/release/restore.h"
 #include "operator/airlock/release/status_json.h"
 #include "operator/api/conditions.h"
+#include "operator/api/find_condition.h"
 #include "operator/perimeter/nodes/attestation_plan.h"
 #include "src/base/json_members.h"
 
@@ -32,9 +33,8 @@ void WarnAboutNames(const std::string& text, const std::vector<std::string>& nam
 
 // Returns null unless the status has this condition, and it is False.
 const Json* FalseCondition(const Json& status, std::string_view type) {
-  for (const Json& condition : airlock::MemberList(status, "conditions"))
-    if (MemberText(condition, "type") == type && MemberText(condition, "status") == "False") return &condition;
-  return nullptr;
+  const Json& condition = api::FindCondition(status, type);
+  return MemberText(condition, "status") == "False" ? &condition : nullptr;
 }
 
 void AddInvalidAttestation(const std::string& name, const Json& condition, Rejections& found) {
@@ -79,8 +79,7 @@ void WarnAboutRelease(const api::Release& release, const api::Airlock& rules, co
   for (const api::ReleaseApprovalPtr& approval : approvals) {
     if (ended && CountedForRollout(approval, release, rules, cluster)) continue;
     const airlock::Approval alone = airlock::EvaluateApprovals(release, rules, cluster, {&approval, 1}, now);
-    // The message begins with a count of approvers, which is not the release's.
-    if (alone.approvers.empty()) warn(alone.message.substr(alone.message.find("; ") + 2));
+    if (alone.approvers.empty()) warn(alone.problem.empty() ? alone.message : alone.problem);
   }
   if (!ended) {
     const airlock::Approval together = airlock::EvaluateApprovals(release, rules, cluster, approvals, now);

@@ -103,10 +103,8 @@ class Starter {
     const auto former = NameOfRefused(refusal);
     if (!former) return Fail(former.error());
     if (!restored && std::ranges::find(start_.new_ledger, *former) == start_.new_ledger.end()) {
-      refusal.message += fmt::format(
-          ". Restore the original files with rempart-keys restore-segment, or set this ledger aside and start a new "
-          "one with --new-ledger {} (chart value keys.ledger.startNewAfter)",
-          *former);
+      if (start_.refusal != nullptr) *start_.refusal = {*former, refusal.message};
+      refusal.message = DescribeRefusal({*former, refusal.message}, "chart value keys.ledger.startNewAfter");
       return Fail(std::move(refusal));
     }
     const LedgerEntry first{.event = "new-ledger",
@@ -145,6 +143,13 @@ class Starter {
 Result<std::unique_ptr<Ledger>> StartLedger(const LedgerStart& start, LedgerOptions options, Clock& clock,
                                             Metrics& metrics) {
   return Starter(start, std::move(options), clock, metrics).Run();
+}
+
+std::string DescribeRefusal(const LedgerRefusal& refusal, const std::string& where) {
+  return fmt::format(
+      "{}. Restore the original files with rempart-keys restore-segment, or set this ledger aside and start a new one "
+      "with --new-ledger {} ({})",
+      refusal.why, refusal.name, where);
 }
 
 }  // namespace rempart::keys

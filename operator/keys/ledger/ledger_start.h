@@ -13,10 +13,19 @@
 
 namespace rempart::keys {
 
+struct LedgerRefusal {
+  std::string name;  // the value for --new-ledger
+  std::string why;
+};
+
+// Says why, and what to do. `where`: how this program is given --new-ledger.
+std::string DescribeRefusal(const LedgerRefusal& refusal, const std::string& where);
+
 struct LedgerStart {
   std::string state_dir;
   std::string region;
   std::vector<std::string> new_ledger;  // values of --new-ledger
+  LedgerRefusal* refusal = nullptr;     // if not null, is filled in when a ledger is refused and stays in place
 };
 
 // Opens STATE/ledger and records `start`. `options` must have an anchor; its folder is set here. A refused ledger

@@ -57,26 +57,20 @@ Result<std::vector<std::string>> ListKmsNodes(pkcs11::Token& token) {
 Result<std::unique_ptr<keys::Ledger>> OpenKmsLedger(const KmsOptions& options, pkcs11::Token& token,
                                                     const keys::KeyStores& stores, Clock& clock, Metrics& metrics) {
   LedgerFlags flags = options.ledger;
+  keys::LedgerRefusal refusal;
   const auto open = [&] {
     return OpenServiceLedger(flags, options.state_dir, kKmsRegionPrefix + options.node, 0, token, clock, metrics,
-                             stores.Former());
+                             stores.Former(), &refusal);
   };
   auto ledger = open();
-  if (ledger || ledger.error().reason != keys::kLedgerRefused) return ledger;
-  constexpr std::string_view kFlag = "--new-ledger ";
-  const std::string& message = ledger.error().message;
-  const std::size_t flag = message.rfind(kFlag);
-  if (flag == std::string::npos) return ledger;
-  const std::size_t name = flag + kFlag.size();
-  const std::string refused = message.substr(name, message.find(' ', name) - name);
+  if (ledger || refusal.name.empty()) return ledger;
   if (options.require_ledger) {  // the key service's advice names a chart value, and the plugin has no chart
-    ledger.error().message = fmt::format("{0}{1} (REMPART_NEW_LEDGER={1} in the static pod or in /etc/rempart-kms/env)",
-                                         message.substr(0, name), refused);
+    ledger.error().message = keys::DescribeRefusal(
+        refusal, fmt::format("REMPART_NEW_LEDGER={} in the static pod or in /etc/rempart-kms/env", refusal.name));
     return ledger;
   }
-  flags.new_ledger = {refused};
-  log::Error("the ledger is damaged or was changed; setting it aside",
-             {{"error", message.substr(0, message.rfind(". ", flag))}});
+  flags.new_ledger = {refusal.name};
+  log::Error("the ledger is damaged or was changed; setting it aside", {{"error", refusal.why}});
   return open();
 }
 

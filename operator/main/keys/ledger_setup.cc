@@ -178,7 +178,8 @@ Result<keys::SigningLedger> WithSigningKey(keys::Ledger& ledger, const std::stri
 Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags, const std::string& state_dir,
                                                         const std::string& region, int replica, pkcs11::Token& token,
                                                         Clock& clock, Metrics& metrics,
-                                                        const std::vector<keys::FormerStore>& former) {
+                                                        const std::vector<keys::FormerStore>& former,
+                                                        keys::LedgerRefusal* refusal) {
   const std::string label = keys::LedgerKeyLabel(region, replica);
   const auto key = FindOrCreateLedgerKey(token, label);
   if (!key) return Fail(key.error());
@@ -200,7 +201,7 @@ Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags
   if (const Json all = keys::ReadEndorsements(state_dir); !all.empty()) options.endorsements = CompactJson(all);
   options.replica = replica;
   options.replicas = *std::move(replicas);
-  auto ledger = keys::StartLedger({state_dir, region, flags.new_ledger}, std::move(options), clock, metrics);
+  auto ledger = keys::StartLedger({state_dir, region, flags.new_ledger, refusal}, std::move(options), clock, metrics);
   if (!ledger) return ledger;
   log::Info(
       "the ledger is open",

@@ -10,6 +10,7 @@
 #include "operator/keys/destruction/key_eraser.h"
 #include "operator/keys/hsm/key_stores.h"
 #include "operator/keys/ledger/ledger.h"
+#include "operator/keys/ledger/ledger_start.h"
 #include "src/base/clock.h"
 #include "src/base/metrics.h"
 #include "src/base/result.h"
@@ -33,7 +34,8 @@ void AddLedgerFlags(CLI::App& app, LedgerFlags& flags);
 Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags, const std::string& state_dir,
                                                         const std::string& region, int replica, pkcs11::Token& token,
                                                         Clock& clock, Metrics& metrics,
-                                                        const std::vector<keys::FormerStore>& former = {});
+                                                        const std::vector<keys::FormerStore>& former = {},
+                                                        keys::LedgerRefusal* refusal = nullptr);
 
 // Has the ledger key `label` of `signer` endorse that of `other`, and saves that. Does nothing if one lacks the key.
 Status EndorseLedgerKeyOf(pkcs11::Token& other, pkcs11::Token& signer, const std::string& label,

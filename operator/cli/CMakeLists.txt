@@ -2,12 +2,12 @@
 rempart_library(rempart_cli_common operator/cli/common rempart_crypto CLI11::CLI11)
 rempart_library(rempart_cli_program operator/cli/program rempart_cli_common rempart_manifest CLI11::CLI11)
 rempart_library(rempart_cli_manifests operator/cli/manifests rempart_cli_common rempart_rules)
-rempart_library(rempart_cli_rules operator/cli/rules rempart_cli_manifests rempart_perimeter_qualification CLI11::CLI11)
+rempart_library(rempart_cli_rules operator/cli/rules rempart_cli_manifests rempart_crds rempart_perimeter_qualification CLI11::CLI11)
 rempart_library(rempart_cli_check operator/cli/check rempart_cli_rules CLI11::CLI11)
 rempart_library(rempart_cli_fix operator/cli/fix rempart_cli_check CLI11::CLI11)
 rempart_library(rempart_cli_images operator/cli/images rempart_cli_fix rempart_oci CLI11::CLI11)
 rempart_library(rempart_cli_init operator/cli/init rempart_cli_fix CLI11::CLI11)
-rempart_library(rempart_cli_nodes operator/cli/nodes rempart_cli_common rempart_perimeter_qualification CLI11::CLI11)
+rempart_library(rempart_cli_nodes operator/cli/nodes rempart_cli_common rempart_crds rempart_perimeter_qualification CLI11::CLI11)
 rempart_library(rempart_cli_status operator/cli/status rempart_cli_manifests rempart_checks CLI11::CLI11)
 rempart_library(rempart_cli_enforce operator/cli/enforce rempart_cli_rules rempart_cli_status rempart_perimeter_audit CLI11::CLI11)
 rempart_library(rempart_cli_emergency operator/cli/emergency rempart_cli_enforce CLI11::CLI11)
@@ -20,10 +20,6 @@ rempart_library(rempart_cli_access operator/cli/access rempart_cli_rules rempart
 rempart_library(rempart_cli_identity operator/cli/identity rempart_cli_rules rempart_cli_enforce CLI11::CLI11)
 rempart_library(rempart_cli_support operator/cli/support rempart_cli_common rempart_api CLI11::CLI11)
 
-# The plugin validates files against the CRDs, so the fields of a region and a profile are listed once.
-embed_files(REMPART_REGION_DEFINITION crds/rempart.dev_sovereignregions.yaml)
-embed_files(REMPART_PROFILE_DEFINITION crds/rempart.dev_hostingprofiles.yaml)
-add_configured_source(rempart_cli_rules rules/definitions.cc.in)
 # `init` runs before the chart is installed, so the plugin contains the chart's HostingProfiles.
 embed_files(REMPART_SHIPPED_PROFILES charts/rempart/profiles/*.yaml BEFORE "---\n")
 add_configured_source(rempart_cli_init init/shipped_profiles.cc.in)

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/crds/embedded_crds.h"
 #include "operator/crds/upgrade_plan.h"
 #include "src/base/log.h"
 #include "src/manifest/yaml.h"
@@ -18,7 +19,6 @@ namespace {
 
 constexpr kube::Resource kCrds{"apiextensions.k8s.io", "v1", "customresourcedefinitions", "CustomResourceDefinition",
                                false};
-constexpr manifest::YamlLimits kCrdLimits{.max_nodes = 200'000, .max_depth = 100};
 constexpr auto kPollInterval = std::chrono::milliseconds(200);
 
 struct Step {

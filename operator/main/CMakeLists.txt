@@ -9,7 +9,7 @@ rempart_program(rempart-operator operator/main/operator/rempart_operator_main.cc
 rempart_library(rempart_main_keys operator/main/keys rempart_daemon rempart_keys rempart_keys_kms_grpc rempart_main_heartbeat CLI11::CLI11)
 rempart_program(rempart-keys operator/main/keys/rempart_keys_main.cc rempart_main_keys)
 
-rempart_library(rempart_main_airlock operator/main/airlock rempart_airlock_scan rempart_main_heartbeat rempart_main_registry CLI11::CLI11)
+rempart_library(rempart_main_airlock operator/main/airlock rempart_airlock_scan rempart_crds rempart_main_heartbeat rempart_main_registry CLI11::CLI11)
 rempart_program(rempart-airlock operator/main/airlock/rempart_airlock_main.cc rempart_main_airlock)
 
 rempart_library(rempart_main_plugin operator/main/plugin rempart_cli_access rempart_cli_enforce rempart_cli_emergency rempart_cli_identity rempart_cli_images

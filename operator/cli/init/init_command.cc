@@ -13,13 +13,13 @@
 #include "operator/cli/common/flags.h"
 #include "operator/cli/init/setup_text.h"
 #include "operator/cli/rules/region_file.h"
+#include "operator/crds/object_reader.h"
 #include "src/base/clock.h"
+#include "src/crypto/pem_text.h"
 #include "src/manifest/for_each_object.h"
 
 namespace rempart::cli {
 namespace {
-
-constexpr std::size_t kMaxKeyFile = 64 * 1024;
 
 std::string Converted(std::string text, int (*convert)(int)) {
   for (char& c : text) c = static_cast<char>(convert(static_cast<unsigned char>(c)));
@@ -35,28 +35,14 @@ std::string WithoutScheme(std::string_view address) {
 
 // A PEM file, or what `keygen` printed. The key is named after the file.
 Result<NamedKey> ReadPublicKey(const std::string& file, const InitDeps& deps) {
-  constexpr std::string_view kBegin = "-----BEGIN PUBLIC KEY-----", kEnd = "-----END PUBLIC KEY-----";
-  auto content = deps.read(file, kMaxKeyFile);
-  if (!content) return Fail(std::move(content.error()));
-  manifest::NormalizeText(*content);
+  const auto content = deps.read(file, crypto::kMaxPublicKeyFile);
+  if (!content) return Fail(content.error());
   if (content->contains("PRIVATE KEY"))
     return Fail(Error::Invalid(
         file + " has a private key: give the public one, as `kubectl rempart keygen` prints it, or cosign.pub"));
-  const auto begin = content->find(kBegin), end = content->find(kEnd, begin);
-  if (end == std::string::npos || content->find(kBegin, end) != std::string::npos)
-    return Fail(Error::Invalid(fmt::format("{} must have exactly one block {}", file, kBegin)));
-  // In YAML its lines are indented, or joined by \n in a quoted string.
-  std::string base64;
-  for (std::size_t at = begin + kBegin.size(); at < end; ++at) {
-    if ((*content)[at] == '\\')
-      ++at;
-    else if (std::isspace(static_cast<unsigned char>((*content)[at])) == 0)
-      base64 += (*content)[at];
-  }
-  constexpr std::size_t kPemColumns = 64;  // RFC 7468
-  NamedKey key{std::filesystem::path(file).stem().string(), fmt::format("{}\n", kBegin)};
-  for (std::size_t at = 0; at < base64.size(); at += kPemColumns) key.pem += base64.substr(at, kPemColumns) + "\n";
-  key.pem += fmt::format("{}\n", kEnd);
+  auto parsed = crypto::PublicKeyIn(*content);
+  if (!parsed) return Fail(std::move(parsed).error().While(file));
+  NamedKey key{std::filesystem::path(file).stem().string(), parsed->ToPem()};
   if (!api::kLabelValueRule.holds(key.name))
     return Fail(Error::Invalid(file + ": the key is named after its file: use letters, digits, '-', '_' and '.' only"));
   return key;
@@ -142,11 +128,8 @@ Status Validate(const std::string& manifests) {
   if (auto region = ReadRegion(manifests, "the new region"); !region) return Fail(std::move(region.error()));
   return manifest::ForEachObject(manifests, "the new airlock", [](manifest::Manifest& one) -> Status {
     if (one.object["kind"] != "Airlock") return {};
-    one.object["metadata"].update({{"uid", "new"}, {"resourceVersion", "1"}});
-    const auto view = kube::ParseOnThread(one.object.dump());
-    const auto airlock = view ? api::DecodeAirlock(*view) : Fail(Error(view.error()));
-    if (!airlock) return Fail(Error(airlock.error()));
-    return airlock->Usable() ? Status() : Fail(Error::Invalid("the new airlock: " + airlock->invalid));
+    const auto airlock = crds::ObjectReader("the new airlock").ReadManifest(std::move(one), api::DecodeAirlock);
+    return airlock ? Status() : Fail(airlock.error());
   });
 }
 

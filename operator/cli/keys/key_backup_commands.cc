@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "operator/cli/common/flags.h"
+#include "operator/cli/keys/ledger_inputs.h"
 #include "operator/keys/admin/admin_protocol.h"
 #include "operator/keys/admin/backup_loss.h"
 #include "operator/keys/admin/folder_entries.h"
@@ -179,8 +180,8 @@ CommandResult MoveReplacedTokens(const std::string& folder, bool dry_run, KeySer
 Result<std::string> ReadDestroyedLabels(const std::vector<std::string>& files) {
   std::map<std::string, std::string> labels;
   for (const std::string& file : files) {
-    const auto text = ReadFile(file, keys::kMaxCertificateBytes);
-    auto certificate = text ? keys::ReadCertificate(ToUtf8(*text)) : Fail(text.error());
+    const auto text = ReadCertificateFile(file);
+    auto certificate = text ? keys::ReadCertificate(*text) : Fail(text.error());
     if (!certificate) return Fail(std::move(certificate).error().While("--destroyed " + file));
     for (const keys::CertifiedVersion& version : certificate->key.versions)
       labels.emplace(keys::KeyIdOf(version.label), version.label);

@@ -5,10 +5,11 @@
 #include <system_error>
 #include <utility>
 
-#include "operator/cli/common/pem_text.h"
 #include "operator/cli/keys/ledger_inventory.h"
+#include "operator/keys/certificate/certificate_verify.h"
 #include "src/base/encoding.h"
 #include "src/base/read_file.h"
+#include "src/crypto/pem_text.h"
 
 namespace rempart::cli {
 namespace {
@@ -46,9 +47,9 @@ Result<std::vector<crypto::NamedKey>> ReadPublicKeys(const std::string& flag, co
     const auto files = KeyFilesIn(path);
     if (!files) return Fail(Error::Invalid(flag + " " + path + ": " + files.error().message));
     for (const std::string& file : *files) {
-      const auto pem = ReadFile(file, crypto::kMaxPublicKeyPem);
+      const auto pem = ReadFile(file, crypto::kMaxPublicKeyFile);
       if (!pem) return Fail(Error::Invalid(flag + ": " + pem.error().message));
-      auto key = crypto::PublicKey::FromPem(BlockIn(ToUtf8(*pem), "PUBLIC KEY"));
+      auto key = crypto::PublicKeyIn(*pem);
       if (!key) return Fail(Error::Invalid(flag + " " + file + ": " + key.error().message));
       if (std::ranges::none_of(named, [&](const crypto::NamedKey& known) { return known.key.SameKey(*key); }))
         named.push_back({file, *std::move(key)});
@@ -64,6 +65,13 @@ Result<std::vector<crypto::PublicKey>> ReadLedgerKeys(const std::vector<std::str
   public_keys.reserve(named->size());
   for (const crypto::NamedKey& one : *named) public_keys.push_back(one.key);
   return public_keys;
+}
+
+Result<std::string> ReadCertificateFile(const std::string& file) {
+  // PowerShell's > writes UTF-16, which has twice the bytes.
+  auto text = ReadFile(file, 2 * keys::kMaxCertificateBytes);
+  if (!text) return text;
+  return ToUtf8(*std::move(text));
 }
 
 }  // namespace rempart::cli

@@ -21,4 +21,7 @@ Result<std::vector<crypto::NamedKey>> ReadPublicKeys(const std::string& flag, co
 // The same for --key, without names.
 Result<std::vector<crypto::PublicKey>> ReadLedgerKeys(const std::vector<std::string>& given);
 
+// Returns the text of a certificate of destruction, in UTF-8.
+Result<std::string> ReadCertificateFile(const std::string& file);
+
 }  // namespace rempart::cli

@@ -12,9 +12,7 @@
 #include "operator/cli/keys/ledger_inputs.h"
 #include "operator/keys/certificate/certificate_verify.h"
 #include "operator/keys/ledger/ledger_line.h"
-#include "src/base/encoding.h"
 #include "src/base/printable.h"
-#include "src/base/read_file.h"
 
 namespace rempart::cli {
 namespace {
@@ -76,8 +74,7 @@ std::string CertificateJson(const keys::CertificateVerdict& verdict) {
 CommandResult VerifyCertificateFile(const DestructionArguments& arguments) {
   const auto public_keys = ReadLedgerKeys(arguments.keys);
   if (!public_keys) return Unusable(public_keys.error().message);
-  // PowerShell's > writes UTF-16, which has twice the bytes.
-  const auto text = ReadFile(arguments.file, 2 * keys::kMaxCertificateBytes);
+  const auto text = ReadCertificateFile(arguments.file);
   if (!text) return Unusable(text.error().message);
   std::optional<std::vector<keys::LedgerCopy>> ledger;
   if (std::ranges::find(arguments.ledger, "-") != arguments.ledger.end())
@@ -87,7 +84,7 @@ CommandResult VerifyCertificateFile(const DestructionArguments& arguments) {
     if (!copies) return Unusable("--ledger " + copies.error().message);
     ledger = *std::move(copies);
   }
-  const keys::CertificateVerdict verdict = keys::AuditCertificate(ToUtf8(*text), *public_keys, ledger);
+  const keys::CertificateVerdict verdict = keys::AuditCertificate(*text, *public_keys, ledger);
   return {arguments.format == "json" ? CertificateJson(verdict) : CertificateText(verdict), "",
           LedgerExitCode(verdict.answer)};
 }

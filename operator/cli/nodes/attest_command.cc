@@ -11,9 +11,10 @@
 #include "operator/cli/common/flags.h"
 #include "operator/cli/common/signing_key.h"
 #include "operator/cli/nodes/attest.h"
+#include "operator/crds/object_reader.h"
+#include "src/base/json_members.h"
 #include "src/base/read_file.h"
 #include "src/crypto/key_file.h"
-#include "src/kube/decode.h"
 #include "src/manifest/for_each_object.h"
 
 namespace rempart::cli {
@@ -68,19 +69,6 @@ Result<crypto::DsseEnvelope> Sign(const AttestArguments& arguments, const Attest
   if (!valid) return Fail(Error(valid.error()).While("--valid"));
   stated.valid = *valid;
   return SignAnew(subject.node, stated, key, now);
-}
-
-// metadata.name; "" where there is none, or something else than a text.
-std::string NameIn(const Json& object) {
-  const Json::json_pointer name("/metadata/name");
-  return object.contains(name) && object.at(name).is_string() ? object.at(name).get<std::string>() : "";
-}
-
-template <class T>
-Result<T> Decoded(const Json& object, Result<T> (*decode)(kube::View)) {
-  auto view = kube::ParseOnThread(object.dump(-1, ' ', false, Json::error_handler_t::replace));
-  if (!view) return Fail(std::move(view.error()));
-  return decode(*view);
 }
 
 }  // namespace
@@ -158,29 +146,26 @@ Result<AttestSubject> ReadSubject(std::string content, const std::string& file, 
   AttestSubject subject;
   std::optional<Error> failed;
   bool found = false;
-  const auto take = [&](const Json& object) -> Status {
-    const std::string kind = object.at("kind").get<std::string>(), own = NameIn(object);
+  crds::ObjectReader reader(file);
+  const auto take = [&](const manifest::Manifest& object) -> Status {
+    const std::string kind = MemberText(object.object, "kind"), own = PointerText(object.object, "/metadata/name");
     if (kind == api::kNodes.kind && own == node) {
-      auto decoded = Decoded(object, api::DecodeNode);
+      auto decoded = reader.ReadExported(object, api::DecodeNode);
       if (!decoded) return Fail(std::move(decoded.error()));
       subject.node = *std::move(decoded);
       found = true;
     } else if (kind == api::kAttestations.kind && own == name) {
-      auto decoded = Decoded(object, api::DecodeNodeAttestation);
+      auto decoded = reader.ReadExported(object, api::DecodeNodeAttestation);
       if (!decoded) return Fail(std::move(decoded.error()));
       subject.existing = *std::move(decoded);
     } else if (kind == api::kRegions.kind) {
-      auto decoded = Decoded(object, api::DecodeSovereignRegion);
+      auto decoded = reader.ReadExported(object, api::DecodeSovereignRegion);
       if (!decoded) return Fail(std::move(decoded.error()));
       subject.regions.push_back(*std::move(decoded));
     }
     return {};
   };
-  const Status read = manifest::ForEachObject(std::move(content), file, [&](manifest::Manifest& manifest) -> Status {
-    if (auto taken = take(manifest.object); !taken)
-      return Fail(std::move(taken.error()).While(fmt::format("{}:{}", file, manifest.LineOf(""))));
-    return {};
-  });
+  const Status read = manifest::ForEachObject(std::move(content), file, take);
   if (!read) return Fail(read.error());
   if (!found) {
     return Fail(Error::Invalid(

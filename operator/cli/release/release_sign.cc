@@ -9,16 +9,17 @@
 #include "operator/airlock/release/approval.h"
 #include "operator/airlock/release/quarantine.h"
 #include "operator/api/conditions.h"
+#include "operator/api/find_condition.h"
 #include "operator/api/names.h"
 #include "operator/cli/common/signing_key.h"
 #include "operator/cli/release/release_actions.h"
 #include "operator/cli/release/release_chart.h"
 #include "operator/cli/release/release_evidence.h"
 #include "operator/cli/release/restore_plan.h"
+#include "operator/crds/object_reader.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/base/read_file.h"
-#include "src/kube/decode.h"
 #include "src/manifest/for_each_object.h"
 
 namespace rempart::cli {
@@ -92,8 +93,8 @@ std::string DescribeTerms(const api::Airlock& airlock, const std::string& cluste
 std::string WarnIfUnverified(const api::Release& release) {
   std::string why = "the operator has not checked it yet";
   const Json status = api::StatusBefore(release.status_json);
-  for (const Json& condition : api::ConditionsOf(status)) {
-    if (MemberText(condition, "type") != "Verified" || MemberText(status, "uid") != release.meta.uid) continue;
+  const Json& condition = api::FindCondition(status, "Verified");
+  if (!condition.is_null() && MemberText(status, "uid") == release.meta.uid) {
     if (MemberText(condition, "status") == "True" || MemberText(condition, "reason") == api::kUnsignedReason) return {};
     why = TextAtPointer(condition, "/message");
   }
@@ -102,9 +103,9 @@ std::string WarnIfUnverified(const api::Release& release) {
 }
 
 template <class T>
-Status Take(const Json& object, Result<T> (*decode)(kube::View), std::vector<T>& into) {
-  const auto view = kube::ParseOnThread(object.dump(-1, ' ', false, Json::error_handler_t::replace));
-  auto decoded = view ? decode(*view) : Fail(Error(view.error()));
+Status Take(crds::ObjectReader& reader, const manifest::Manifest& object, Result<T> (*decode)(kube::View),
+            std::vector<T>& into) {
+  auto decoded = reader.ReadExported(object, decode);
   if (!decoded) return Fail(std::move(decoded).error());
   into.push_back(*std::move(decoded));
   return {};
@@ -112,15 +113,15 @@ Status Take(const Json& object, Result<T> (*decode)(kube::View), std::vector<T>&
 
 Result<ReleaseObjects> ReadReleaseObjects(std::string content, const std::string& file) {
   ReleaseObjects read;
+  crds::ObjectReader reader(file);
   const Status all = manifest::ForEachObject(std::move(content), file, [&](manifest::Manifest& manifest) -> Status {
     const Json& object = manifest.object;
     const std::string kind = TextAtPointer(object, "/kind"), own = TextAtPointer(object, "/metadata/name");
     Status taken;
-    if (kind == api::kReleases.kind) taken = Take(object, api::DecodeRelease, read.releases);
-    if (kind == api::kAirlocks.kind) taken = Take(object, api::DecodeAirlock, read.airlocks);
+    if (kind == api::kReleases.kind) taken = Take(reader, manifest, api::DecodeRelease, read.releases);
+    if (kind == api::kAirlocks.kind) taken = Take(reader, manifest, api::DecodeAirlock, read.airlocks);
     if (kind == api::kNamespaces.kind && own == "kube-system") read.cluster = TextAtPointer(object, "/metadata/uid");
-    if (!taken) return Fail(std::move(taken).error().While(fmt::format("{}:{}", file, manifest.LineOf(""))));
-    return {};
+    return taken;
   });
   if (!all) return Fail(all.error());
   return read;

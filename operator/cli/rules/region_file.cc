@@ -1,16 +1,13 @@
 #include "operator/cli/rules/region_file.h"
 
-#include <fmt/format.h>
-
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
 #include "operator/api/names.h"
-#include "operator/cli/rules/region_schema.h"
+#include "operator/crds/object_reader.h"
 #include "src/base/json_members.h"
 #include "src/base/read_file.h"
-#include "src/kube/decode.h"
 #include "src/manifest/for_each_object.h"
 #include "src/manifest/yaml.h"
 
@@ -23,36 +20,8 @@ bool IsA(const kube::Resource& resource, const Json& object) {
          api_version.starts_with(std::string(api::kGroup) + "/");
 }
 
-template <class T>
-Result<T> Decode(Json object, Result<T> (*decode)(kube::View)) {
-  Json& metadata = object["metadata"];
-  if (metadata.is_null()) metadata = Json::object();
-  // What only the server knows; a manifest that was read from one brings its own.
-  metadata.emplace("uid", "manifest");
-  metadata.emplace("resourceVersion", "1");
-  auto view = kube::ParseOnThread(object.dump(-1, ' ', false, Json::error_handler_t::replace));
-  if (!view) return Fail(std::move(view.error()));
-  auto decoded = decode(*view);
-  if (decoded && !decoded->Usable()) return Fail(Error::Invalid(decoded->invalid));
-  return decoded;
-}
-
-// With file and line.
-template <class T>
-Result<T> ReadOne(manifest::Manifest manifest, const std::string& file, const kube::Resource& resource,
-                  const Json& schema, Result<T> (*decode)(kube::View)) {
-  if (const auto unknown = FindUnknownField(manifest.object, schema)) {
-    return Fail(Error::Invalid(
-        fmt::format("{}:{}: {}: {}", file, manifest.LineOf(unknown->path), resource.kind, unknown->Why())));
-  }
-  const int line = manifest.LineOf("");
-  auto read = Decode(std::move(manifest.object), decode);
-  if (!read) return Fail(std::move(read.error()).While(fmt::format("{}:{}: {}", file, line, resource.kind)));
-  return read;
-}
-
-Status AddProfile(manifest::Manifest manifest, const std::string& file, std::vector<api::HostingProfile>& profiles) {
-  auto profile = ReadOne(std::move(manifest), file, api::kProfiles, ProfileSchema(), api::DecodeHostingProfile);
+Status AddProfile(manifest::Manifest manifest, crds::ObjectReader& reader, std::vector<api::HostingProfile>& profiles) {
+  auto profile = reader.ReadManifest(std::move(manifest), api::DecodeHostingProfile);
   if (!profile) return Fail(std::move(profile.error()));
   profiles.push_back(*std::move(profile));
   return {};
@@ -64,8 +33,9 @@ Result<RegionFile> ReadRegion(std::string content, const std::string& file) {
   std::optional<manifest::Manifest> found;
   std::vector<api::HostingProfile> profiles;
   std::vector<Json> classes;
+  crds::ObjectReader reader(file);
   const Status read = manifest::ForEachObject(std::move(content), file, [&](manifest::Manifest& manifest) -> Status {
-    if (IsA(api::kProfiles, manifest.object)) return AddProfile(std::move(manifest), file, profiles);
+    if (IsA(api::kProfiles, manifest.object)) return AddProfile(std::move(manifest), reader, profiles);
     if (const Json& kind = manifest.object["kind"]; kind == "StorageClass" || kind == "IngressClass")
       classes.push_back(manifest.object);
     if (!IsA(api::kRegions, manifest.object)) return {};
@@ -76,7 +46,7 @@ Result<RegionFile> ReadRegion(std::string content, const std::string& file) {
   if (!read) return Fail(read.error());
   if (!found) return Fail(Error::Invalid(file + ": no SovereignRegion in it"));
   const bool states_pod_security = found->object.contains("/spec/podSecurity"_json_pointer);
-  auto region = ReadOne(*std::move(found), file, api::kRegions, RegionSchema(), api::DecodeSovereignRegion);
+  auto region = reader.ReadManifest(*std::move(found), api::DecodeSovereignRegion);
   if (!region) return Fail(std::move(region.error()));
   return RegionFile{*std::move(region), std::move(profiles), DefaultsAmong(classes), states_pod_security};
 }
@@ -105,8 +75,9 @@ Json RegionOfChartValues(const Json& values) {
 
 Result<std::vector<api::HostingProfile>> ReadProfiles(std::string content, const std::string& file) {
   std::vector<api::HostingProfile> profiles;
+  crds::ObjectReader reader(file);
   const Status read = manifest::ForEachObject(std::move(content), file, [&](manifest::Manifest& manifest) {
-    return IsA(api::kProfiles, manifest.object) ? AddProfile(std::move(manifest), file, profiles) : Status();
+    return IsA(api::kProfiles, manifest.object) ? AddProfile(std::move(manifest), reader, profiles) : Status();
   });
   if (!read) return Fail(read.error());
   return profiles;

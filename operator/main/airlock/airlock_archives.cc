@@ -7,6 +7,7 @@
 
 #include "operator/airlock/reception/receiver.h"
 #include "operator/airlock/rollout/version.h"
+#include "operator/crds/object_reader.h"
 #include "operator/main/airlock/airlock_app.h"
 #include "operator/main/airlock/one_shot.h"
 #include "src/base/json_members.h"
@@ -20,9 +21,7 @@ namespace {
 
 constexpr std::size_t kMaxAirlockFile = 16 * 1024 * 1024;
 
-Result<api::Airlock> DecodeWithSource(std::string_view json) {
-  const auto view = kube::ParseOnThread(json);
-  auto airlock = view ? api::DecodeAirlock(*view) : Fail(view.error());
+Result<api::Airlock> RequireSource(Result<api::Airlock> airlock) {
   if (!airlock) return airlock;
   if (!airlock->Usable()) return Fail(Error::Invalid("the Airlock is invalid: " + airlock->invalid));
   if (airlock->reception.value_or(api::Reception()).channels.empty())
@@ -33,19 +32,17 @@ Result<api::Airlock> DecodeWithSource(std::string_view json) {
 Result<api::Airlock> ReadAirlockFile(const std::string& path) {
   auto content = ReadFile(path, kMaxAirlockFile);
   if (!content) return Fail(std::move(content).error());
-  std::vector<Json> airlocks;
+  std::vector<manifest::Manifest> airlocks;
   const Status read = manifest::ForEachObject(*std::move(content), path, [&](manifest::Manifest& one) {
-    if (MemberText(one.object, "kind") == api::kAirlocks.kind) airlocks.push_back(std::move(one.object));
+    if (MemberText(one.object, "kind") == api::kAirlocks.kind) airlocks.push_back(std::move(one));
     return Status();
   });
   if (!read) return Fail(read.error());
   if (airlocks.size() != 1)
     return Fail(
         Error::Invalid(fmt::format("{}: contains {} Airlocks: give a file with exactly one", path, airlocks.size())));
-  airlocks.front()["metadata"] = {
-      {"name", "file"}, {"uid", "file"}, {"resourceVersion", "1"}};  // which a server would set
-  auto airlock = DecodeWithSource(airlocks.front().dump(-1, ' ', false, Json::error_handler_t::replace));
-  return airlock ? airlock : Fail(std::move(airlock).error().While(path));
+  airlocks.front().object["metadata"] = {{"name", "file"}};  // only its spec matters
+  return RequireSource(crds::ObjectReader(path).ReadManifest(std::move(airlocks.front()), api::DecodeAirlock));
 }
 
 // `wanted`: CHANNEL or CHANNEL=VERSION.
@@ -120,7 +117,8 @@ int ImportReleases(const AirlockOptions& options, Clock& clock, Random& random, 
   const auto cluster = ConnectToCluster("rempart-airlock", options.kubeconfig, options.context, clock, random, metrics);
   if (!cluster) return Complain(cluster.error());
   const auto reply = cluster->api->Get(api::kAirlocks, {"", options.airlock}, stop);
-  const auto airlock = reply ? DecodeWithSource(reply->body) : Fail(reply.error());
+  const auto view = reply ? kube::ParseOnThread(reply->body) : Fail(reply.error());
+  const auto airlock = view ? RequireSource(api::DecodeAirlock(*view)) : Fail(view.error());
   if (!airlock) return Complain(airlock.error());
   const api::Reception reception = airlock->reception.value_or(api::Reception());
   const auto quarantine = OpenStore(reception.quarantine, SettingsOf(options), clock);

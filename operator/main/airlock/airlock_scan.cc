@@ -11,6 +11,7 @@
 #include "operator/main/airlock/airlock_app.h"
 #include "operator/main/airlock/one_shot.h"
 #include "src/base/read_file.h"
+#include "src/crypto/pem_text.h"
 #include "src/daemon/cluster_client.h"
 #include "src/daemon/environment.h"
 #include "src/kube/exec_plugin.h"
@@ -21,7 +22,7 @@ namespace {
 Result<crypto::PrivateKey> ReadScannerKey(const std::string& file) {
   const auto pem = ReadFile(file, crypto::kMaxPrivateKeyPem);
   if (!pem) return Fail(pem.error());
-  auto key = crypto::PrivateKey::FromPem(*pem);
+  auto key = crypto::PrivateKeyIn(crypto::Secret(*pem));
   if (key && (key->kind() == crypto::KeyKind::kEcdsaP256 || key->kind() == crypto::KeyKind::kEcdsaP384)) return key;
   return Fail(Error::Invalid(
       file +

@@ -1,4 +1,4 @@
-#include "operator/cli/rules/region_schema.h"
+#include "operator/crds/schema.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,6 +9,13 @@
 
 namespace rempart::cli::region_schema_test {
 namespace {
+
+using crds::FindUnknownField;
+
+const Json& RegionSchema() {
+  static const Json schema = crds::SchemaOf("SovereignRegion");
+  return schema;
+}
 
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;

@@ -1,15 +1,16 @@
-#include "operator/cli/rules/region_schema.h"
+#include "operator/crds/schema.h"
 
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
 
+#include "operator/crds/embedded_crds.h"
 #include "src/base/json_members.h"
 #include "src/base/nearest.h"
 #include "src/base/printable.h"
 #include "src/manifest/yaml.h"
 
-namespace rempart::cli {
+namespace rempart::crds {
 namespace {
 
 constexpr std::size_t kShownOfField = 100;
@@ -44,22 +45,17 @@ std::optional<UnknownField> Find(const Json& value, const Json& schema, const st
   return std::nullopt;
 }
 
-Json SchemaIn(std::string_view text) {
-  const auto definition = manifest::ParseYaml(text, manifest::YamlScalars::kKubernetes);
-  return definition ? definition->value("/spec/versions/0/schema/openAPIV3Schema"_json_pointer, Json::object())
-                    : Json::object();
-}
-
 }  // namespace
 
-const Json& RegionSchema() {
-  static const Json schema = SchemaIn(kRegionDefinition);
-  return schema;
-}
-
-const Json& ProfileSchema() {
-  static const Json schema = SchemaIn(kProfileDefinition);
-  return schema;
+Json SchemaOf(std::string_view kind) {
+  // A search of the text spares parsing the other CRDs.
+  const std::string line = fmt::format("\n    kind: {}\n", kind);
+  for (const std::string_view text : EmbeddedCrds()) {
+    if (!text.contains(line)) continue;
+    const auto crd = manifest::ParseYaml(text, manifest::YamlScalars::kKubernetes, kCrdLimits);
+    if (crd) return crd->value("/spec/versions/0/schema/openAPIV3Schema"_json_pointer, Json::object());
+  }
+  return Json::object();
 }
 
 std::string UnknownField::Why() const {
@@ -73,4 +69,4 @@ std::optional<UnknownField> FindUnknownField(const Json& object, const Json& sch
   return Find(object, schema, "");
 }
 
-}  // namespace rempart::cli
+}  // namespace rempart::crds

@@ -1,4 +1,4 @@
-// Which fields a SovereignRegion or a HostingProfile may have, as its CustomResourceDefinition says. Pure; any thread.
+// Which fields an object of rempart.dev may have, as its CRD says. Pure; any thread.
 #pragma once
 
 #include <optional>
@@ -8,14 +8,10 @@
 
 #include "src/base/json.h"
 
-namespace rempart::cli {
+namespace rempart::crds {
 
-extern const std::string_view kRegionDefinition;   // crds/rempart.dev_sovereignregions.yaml
-extern const std::string_view kProfileDefinition;  // crds/rempart.dev_hostingprofiles.yaml
-
-// spec.versions[0].schema.openAPIV3Schema of the definitions.
-const Json& RegionSchema();
-const Json& ProfileSchema();
+// spec.versions[0].schema.openAPIV3Schema of the kind's CRD; {} for a kind that is not ours.
+Json SchemaOf(std::string_view kind);
 
 struct UnknownField {
   std::string path;                // "spec.hosting.locations[0].zone"
@@ -27,4 +23,4 @@ struct UnknownField {
 // the definition leaves open (a label selector's matchLabels). What is of another type than it should be has no fields.
 std::optional<UnknownField> FindUnknownField(const Json& object, const Json& schema);
 
-}  // namespace rempart::cli
+}  // namespace rempart::crds

@@ -1,0 +1,25 @@
+#include "operator/crds/object_reader.h"
+
+#include <fmt/format.h>
+
+#include "operator/crds/schema.h"
+#include "src/base/json_members.h"
+
+namespace rempart::crds {
+
+Result<kube::View> ObjectReader::Parse(const manifest::Manifest& object) {
+  const auto [schema, is_new] = schemas_.try_emplace(MemberText(object.object, "kind"));
+  if (is_new) schema->second = SchemaOf(schema->first);
+  if (const auto unknown = FindUnknownField(object.object, schema->second))
+    return Fail(Located(object, Error::Invalid(unknown->Why()), unknown->path));
+  auto view = kube::ParseOnThread(CompactJson(object.object));
+  if (!view) return Fail(Located(object, std::move(view).error()));
+  return view;
+}
+
+Error ObjectReader::Located(const manifest::Manifest& object, Error error, const std::string& field) const {
+  return std::move(error).While(
+      fmt::format("{}:{}: {}", file_, object.LineOf(field), MemberText(object.object, "kind")));
+}
+
+}  // namespace rempart::crds

@@ -132,7 +132,7 @@ CLI::App* AddAccessLogCommand(CLI::App& access, AccessLogArguments& arguments) {
   log->add_option("--proxy", arguments.proxies,
                   "A proxy that authenticates people and impersonates them, as user:NAME or group:NAME; repeatable")
       ->allow_extra_args(false);
-  log->add_option("--region", arguments.region_file,
+  log->add_option("--region,--region-file", arguments.region_file,
                   "A file with the SovereignRegion, to mark logins that its spec.access.identity does not list");
   AddDurationFlag(*log, "--max-gap", arguments.max_gap,
                   "Longest accepted gap between events; a longer one makes the record incomplete");

@@ -71,7 +71,7 @@ CLI::App* AddCheckCommand(CLI::App& app, CheckArguments& arguments) {
   AddOutputFlag(*check, arguments.format, {"table", "wide", "json", "sarif", "junit", "github"})
       ->description("Output format; wide has one line per violation")
       ->take_last();
-  one("--region", arguments.region_file,
+  one("--region,--region-file", arguments.region_file,
       "File with the SovereignRegion and its HostingProfile, or the chart's values; needs no cluster. Default: the "
       "cluster's regions");
   one("-n,--namespace", arguments.ns,

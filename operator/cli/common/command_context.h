@@ -23,6 +23,8 @@ struct GlobalFlags {
   bool all_namespaces = false;
   std::string as_user{}, as_uid{};
   std::vector<std::string> as_groups{};
+  Duration request_timeout{};  // zero: each request's own
+  int verbosity = 0;
   bool converts_to_yaml = false;  // -o yaml: the command must return its JSON, and not print it
 };
 

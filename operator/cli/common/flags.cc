@@ -55,6 +55,15 @@ CLI::Option* AddDurationFlag(CLI::App& command, const std::string& name, std::st
   return command.add_option(name, text, help)->type_name("DURATION")->capture_default_str()->transform(DaysAsHours);
 }
 
+CLI::Option* AddDurationFlag(CLI::App& command, const std::string& name, Duration& duration, const std::string& help) {
+  const auto store = [&duration, name](const std::string& text) {
+    const auto parsed = ParseDuration(DaysAsHours(text));
+    if (!parsed) throw CLI::ValidationError(name, parsed.error().message);
+    duration = *parsed;
+  };
+  return command.add_option_function<std::string>(name, store, help)->type_name("DURATION");
+}
+
 std::string DaysAsHours(const std::string& text) {
   constexpr std::uint64_t kHoursPerDay = 24;
   std::string_view rest = text;

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "src/base/clock.h"
+
 namespace CLI {
 class App;
 class Option;
@@ -23,6 +25,7 @@ CLI::Option* AddAllNamespacesFlag(CLI::App& command, bool& all, const std::strin
 
 // The value is stored with hours in the place of days, which ParseDuration and the CRDs lack.
 CLI::Option* AddDurationFlag(CLI::App& command, const std::string& name, std::string& text, const std::string& help);
+CLI::Option* AddDurationFlag(CLI::App& command, const std::string& name, Duration& duration, const std::string& help);
 // Returns "720h" for "30d", and "24h12h" for "1d12h". Other text is unchanged.
 std::string DaysAsHours(const std::string& text);
 

@@ -212,7 +212,8 @@ CLI::App* AddImagesCommand(CLI::App& app, ImagesArguments& arguments) {
       "After an interruption, run it again: finished layers are not copied twice.");
   auto* to =
       copy->add_option("--to", arguments.to, "Registry, with a project if it needs one; default the region's first");
-  copy->add_option("--region", arguments.region_file, "File with the SovereignRegion; default the cluster's")
+  copy->add_option("--region,--region-file", arguments.region_file,
+                   "File with the SovereignRegion; default the cluster's")
       ->excludes(to);
   copy->add_option("--mirror", arguments.mirrors, "FROM=TO, as for fix; can be repeated")->allow_extra_args(false);
   copy->add_option("--ca-file", arguments.ca_file,

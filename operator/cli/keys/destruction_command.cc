@@ -34,17 +34,8 @@ void AddDestroy(CLI::App& key, DestructionArguments& arguments) {
       ->needs(approve);
   destroy->add_flag("-y,--yes", arguments.yes, "Do not ask for the key's name");
   AddDryRunFlag(*destroy, arguments.dry_run, "Print what would happen, and change nothing");
-  destroy
-      ->add_option_function<std::string>(
-          "--timeout",
-          [&arguments](const std::string& text) {
-            const auto timeout = ParseDuration(text);
-            if (!timeout) throw CLI::ValidationError("--timeout", timeout.error().message);
-            arguments.timeout = *timeout;
-          },
-          "How long to wait for the key service to confirm; default 1m")
-      ->transform(DaysAsHours)
-      ->type_name("DURATION");
+  AddDurationFlag(*destroy, "--timeout", arguments.timeout,
+                  "How long to wait for the key service to confirm; default 1m");
 }
 
 void AddCertificate(CLI::App& key, DestructionArguments& arguments) {
@@ -68,7 +59,7 @@ void AddVerifyCertificate(CLI::App& key, DestructionArguments& arguments) {
       "  kubectl rempart key verify-certificate payments.json --key ledger.pub.pem --ledger export/");
   verify->add_option("FILE", arguments.file, "File that `key certificate` wrote")->required();
   verify
-      ->add_option("--key", arguments.keys,
+      ->add_option("--key,--public-key", arguments.keys,
                    "File with the ledger's public key, or a folder with *.pub.pem; can be repeated")
       ->required()
       ->allow_extra_args(false);

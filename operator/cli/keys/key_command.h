@@ -16,7 +16,20 @@ class App;
 namespace rempart::cli {
 
 struct KeyArguments {
-  std::string action;  // the subcommand
+  enum class Action : std::uint8_t {
+    kList,
+    kDescribe,
+    kRotate,
+    kRetire,
+    kDisable,
+    kEnable,
+    kBackup,
+    kRestore,
+    kStores,
+    kRemoveStore,
+    kUses
+  };
+  Action action = Action::kList;
   ServiceArguments service;
   std::string file;
   std::string verify;                     // `backup --verify`

@@ -106,12 +106,13 @@ Result<VersionChange> PlanVersionChange(const Json& key, const KeyArguments& arg
   const std::string name = arguments.ns + "/" + arguments.key;
   const std::int64_t latest = LatestVersionOf(key);
   if (latest == 0) return Fail(Error::Invalid(fmt::format("the key {} has no version yet: see its status", name)));
-  if (arguments.action == "rotate") return PlanRotate(key, name);
-  if (arguments.version > latest && arguments.action != "enable")
+  using enum KeyArguments::Action;
+  if (arguments.action == kRotate) return PlanRotate(key, name);
+  if (arguments.version > latest && arguments.action != kEnable)
     return Fail(
         Error::Invalid(fmt::format("the key {} has no version {}: its latest is {}", name, arguments.version, latest)));
-  if (arguments.action == "retire") return PlanRetire(key, name, arguments.version, now);
-  return PlanDisableOrEnable(key, name, arguments.version, arguments.action == "disable", now);
+  if (arguments.action == kRetire) return PlanRetire(key, name, arguments.version, now);
+  return PlanDisableOrEnable(key, name, arguments.version, arguments.action == kDisable, now);
 }
 
 // The patch has the resourceVersion that it was planned for, so two callers do not undo each other.

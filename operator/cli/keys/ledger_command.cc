@@ -194,7 +194,7 @@ CLI::App* AddLedgerCommand(CLI::App& app, LedgerArguments& arguments) {
                    "Segments (plain or .zst), in any order; folders with segments; an export; - for stdin")
       ->required();
   verify
-      ->add_option("--key", arguments.keys,
+      ->add_option("--key,--public-key", arguments.keys,
                    "File with the ledger's public key, or a folder with *.pub.pem; can be repeated")
       ->required()
       ->allow_extra_args(false);

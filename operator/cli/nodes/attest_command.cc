@@ -120,13 +120,13 @@ CLI::App* AddAttestCommand(CLI::App& app, AttestArguments& arguments) {
       "  kubectl get node/fr-par-1 -o yaml > fr-par-1.yaml\n"
       "  kubectl rempart attest node fr-par-1 --from fr-par-1.yaml --dry-run … > attestation.yaml");
   node->add_option("NAME", arguments.node, "Name of the node")->required();
-  node->add_option("--key", arguments.key, "File with the authority's private key")->required();
+  node->add_option("--key,--private-key", arguments.key, "File with the authority's private key")->required();
   node->add_option("--passphrase-file", arguments.passphrase_file,
                    "File whose first line is the key's passphrase; without it, an encrypted key prompts for one");
   node->add_option("--country", arguments.country, "Country of the node: ISO 3166-1 alpha-2, like FR");
   node->add_option("--site", arguments.site, "Site in that country, like 'Paris, DC3'");
   node->add_option("--host", arguments.host, "Legal name of the hosting provider");
-  AddDurationFlag(*node, "--valid", arguments.valid, "Validity period from now, like 720h");
+  AddDurationFlag(*node, "--valid,--for", arguments.valid, "Validity period from now, like 720h");
   node->add_option("--pue", arguments.pue, "The site's power usage effectiveness, like 1.25");
   node->add_option("--renewable-percent", arguments.renewable_percent,
                    "The site's share of renewable energy, from 0 to 100");

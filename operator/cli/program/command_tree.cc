@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "operator/cli/common/flag_values.h"
 #include "operator/cli/common/flags.h"
@@ -15,7 +16,8 @@
 namespace rempart::cli {
 namespace {
 
-constexpr const char* kGlobalFlagsHelp = "Global flags: --kubeconfig, --context, --as, --as-group, --as-uid";
+constexpr const char* kGlobalFlagsHelp =
+    "Global flags: --kubeconfig, --context, --as, --as-group, --as-uid, --request-timeout, -v";
 
 std::vector<CLI::App*> SubcommandsOf(CLI::App& command) {
   return command.get_subcommands([](const CLI::App*) { return true; });
@@ -53,7 +55,21 @@ CommandResult DescribeParseError(const CLI::App& root, const CLI::ParseError& er
   if (const auto unknown = UnknownCommand(root)) return *unknown;
   std::string command;
   for (const CLI::App* one : path) command += one->get_name() + " ";
-  return Unusable(fmt::format("{}\nSee `{}--help`.", error.what(), command));
+  const char* fix = error.get_name() == "ConversionError" ? ". Write a number like 2 or 1.25" : "";
+  return Unusable(fmt::format("{}{}\nSee `{}--help`.", error.what(), fix, command));
+}
+
+// A command's own -n and -A can contradict each other, or those that stand before the command.
+std::optional<std::string> FindContradiction(const CLI::App& command, const GlobalFlags& flags) {
+  const CLI::Option* own = command.get_option_no_throw("--namespace");
+  if (own == nullptr) return std::nullopt;
+  const std::string ns = own->empty() ? flags.ns : own->results().back();
+  if (!flags.ns.empty() && ns != flags.ns)
+    return fmt::format("-n {} and -n {} contradict each other: give one", flags.ns, ns);
+  const CLI::Option* all = command.get_option_no_throw("--all-namespaces");
+  if (!ns.empty() && all != nullptr && (flags.all_namespaces || (!all->empty() && all->as<bool>())))
+    return "-n and -A contradict each other: give one";
+  return std::nullopt;
 }
 
 bool AsksForYaml(const CLI::App& command) {
@@ -82,6 +98,10 @@ CommandTree::CommandTree(const std::string& description, const std::string& vers
       ->allow_extra_args(false)
       ->needs(as_user);
   root_->add_option("--as-uid", flags.as_uid, "UID to impersonate")->needs(as_user);
+  AddDurationFlag(*root_, "--request-timeout", flags.request_timeout,
+                  "How long to wait for each API request; default: 30s");
+  root_->add_option("-v,--v", flags.verbosity, "From 6 on, log each API request to standard error")
+      ->transform(CleanFlagValue);
   AddNamespaceFlag(*root_, flags.ns, "The namespace, for the commands that list -n; the others ignore it");
   AddAllNamespacesFlag(*root_, flags.all_namespaces, "All namespaces, for the commands that list -A");
 }
@@ -112,6 +132,7 @@ CommandResult CommandTree::Run(const std::vector<std::string>& words) {
   // An empty variable in a script must not run the command with the caller's own permissions.
   if (root_->count("--as") > 0 && flags_.as_user.empty()) return Unusable("--as is empty: give a user name");
   std::vector<const CLI::App*> path = ParsedPath(*root_);
+  if (const auto why = FindContradiction(*path.back(), flags_)) return Unusable(*why);
   flags_.converts_to_yaml = AsksForYaml(*path.back());
   while (path.size() > 1 && !handlers_.contains(path.back())) path.pop_back();
   CommandResult result = handlers_.at(path.back())();

@@ -18,6 +18,7 @@ namespace rempart::cli {
 namespace {
 
 using api::ReleaseState;
+using ReleaseAction = ReleaseArguments::Action;
 
 std::optional<ReleaseState> StoredState(const Json& release) {
   return api::ParseReleaseState(TextView(ValueAt(release, {"status", "state"})));
@@ -28,10 +29,10 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
   const auto release = deps.get(arguments.name);  // pause and abort work without it
   Json spec;
   std::string said = arguments.name;
-  if (arguments.action == "pause") {
+  if (arguments.action == ReleaseAction::kPause) {
     spec = {{"paused", true}};
     said += " is paused: no more workloads are updated\n";
-  } else if (arguments.action == "abort") {
+  } else if (arguments.action == ReleaseAction::kAbort) {
     spec = {{"aborted", true}};
     said += " is aborted: workloads roll back to the previous release, if there is one\n";
   } else {
@@ -121,12 +122,12 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   auto* release =
       app.add_subcommand("release", "Staged updates: create, list, approve, pause, roll back and restore releases");
   release->require_subcommand(1);
-  const auto add = [&](const char* action, const char* description) {
-    auto* command = release->add_subcommand(action, description);
+  const auto add = [&](ReleaseAction action, const char* name, const char* description) {
+    auto* command = release->add_subcommand(name, description);
     command->callback([&arguments, action] { arguments.action = action; });
     return command;
   };
-  auto* create = add("create", "Create a Release from image tags, or print it for Git");
+  auto* create = add(ReleaseAction::kCreate, "create", "Create a Release from image tags, or print it for Git");
   create->footer(
       "  kubectl rempart release create web 2.4.1 acme/web acme/worker\n"
       "  kubectl rempart release create db 16.4.0 server=library/postgres:16.4-alpine --dry-run > db-16.4.0.yaml");
@@ -141,11 +142,13 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   AddDryRunFlag(*create, arguments.dry_run, "Write nothing to the cluster; print the Release");
   create->add_flag("--offline", arguments.offline,
                    "Print the Release without reading the cluster; needs --airlock, and each image's registry");
-  auto* list = add("list", "List releases by channel, newest first");
-  auto* history = add("history", "Show how releases ended and who approved them, including deleted releases");
+  auto* list = add(ReleaseAction::kList, "list", "List releases by channel, newest first");
+  auto* history = add(ReleaseAction::kHistory, "history",
+                      "Show how releases ended and who approved them, including deleted releases");
   history->add_option("CHANNEL", arguments.channel, "Only this channel");
   for (auto* command : {list, history}) AddOutputFlag(*command, arguments.format, {"table", "json"});
-  auto* approve = add("approve", "Approve a release for this cluster, by signing it with an approver's key");
+  auto* approve = add(ReleaseAction::kApprove, "approve",
+                      "Approve a release for this cluster, by signing it with an approver's key");
   approve->footer(
       "  kubectl rempart release approve web-2.4.1 --key security-office.pem\n"
       "\n"
@@ -164,8 +167,8 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   approve->add_option("--reason", arguments.reason, "Why the findings are accepted");
   AddDurationFlag(*approve, "--accept-for", arguments.accept_for,
                   "How long the findings are accepted; defaults to --valid");
-  auto* restore =
-      add("restore", "Restore releases in a new cluster, by signing which had rolled out and which had failed");
+  auto* restore = add(ReleaseAction::kRestore, "restore",
+                      "Restore releases in a new cluster, by signing which had rolled out and which had failed");
   restore->footer(
       "  kubectl rempart release restore vendor --history history.json --key security-office.pem\n"
       "  kubectl rempart release restore vendor --proven web-2.4.1 --keep-out web-2.5.0 --key security-office.pem");
@@ -173,25 +176,31 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   restore->add_option("--history", arguments.history,
                       "File from the old cluster: the output of `release history -o json`, or the Airlock");
   restore->add_option("--channel", arguments.channel, "Only this channel of the history");
-  restore->add_option("--proven", arguments.proven, "A Release that had rolled out; can be repeated")
+  restore->add_option("--proven,--rolled-out", arguments.proven, "A Release that had rolled out; can be repeated")
       ->allow_extra_args(false);
-  restore->add_option("--keep-out", arguments.keep_out, "A Release that was aborted or rolled back; can be repeated")
+  restore
+      ->add_option("--keep-out,--exclude", arguments.keep_out,
+                   "A Release that was aborted or rolled back; can be repeated")
       ->allow_extra_args(false);
   for (auto* command : {approve, restore}) {
-    command->add_option("--key", arguments.key, "File with the approver's private key")->required();
+    command->add_option("--key,--private-key", arguments.key, "File with the approver's private key")->required();
     command->add_option("--passphrase-file", arguments.passphrase_file,
                         "File whose first line is the key's passphrase; without it, an encrypted key prompts for one");
-    AddDurationFlag(*command, "--valid", arguments.valid, "How long the approval is valid");
+    AddDurationFlag(*command, "--valid,--for", arguments.valid, "How long the approval is valid");
     command->add_option("--from", arguments.from, "Read the objects from this file instead of the cluster");
     AddDryRunFlag(*command, arguments.dry_run, "Write nothing to the cluster; print what would be applied");
+    AddOutputFlag(*command, arguments.format, {"json"})->default_str("json")->needs("--dry-run");
   }
-  auto* rollback = add("rollback", "Roll a channel back to an earlier version: abort all newer releases");
+  auto* rollback =
+      add(ReleaseAction::kRollback, "rollback", "Roll a channel back to an earlier version: abort all newer releases");
   rollback->add_option("CHANNEL", arguments.channel, "The channel")->required();
   rollback->add_option("--to", arguments.to, "A version that has rolled out")->required();
   AddDryRunFlag(*rollback, arguments.dry_run, "Only print which releases would be aborted");
   for (auto* command : {history, rollback})
     command->add_option("--airlock", arguments.airlock, "Only releases of this Airlock");
-  auto* describe = add("describe", "Show a release's conditions, evidence and progress in each wave");
+  auto* describe =
+      add(ReleaseAction::kDescribe, "describe", "Show a release's conditions, evidence and progress in each wave");
+  AddOutputFlag(*describe, arguments.format, {"table", "json"});
   describe->add_flag("-w,--watch", arguments.watch,
                      "Watch the rollout until it ends; exit code 1 unless the release rolled out");
   approve->add_flag("--skip-chart-review", arguments.skip_chart_review,
@@ -205,9 +214,13 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
     command->add_option("--charts", arguments.charts,
                         "Folder to save the new and the running chart in; with --from, to read them from");
   }
-  auto* pause = add("pause", "Pause a rollout: no more workloads are updated");
-  auto* resume = add("resume", "Resume a paused rollout, or retry a release that was rolled back or aborted");
-  auto* abort = add("abort", "Abort a release: workloads roll back to the previous release, if there is one");
+  approve->get_option("--skip-chart-review")->excludes("--values");
+  approve->get_option("--accept-for")->needs("--accept");
+  auto* pause = add(ReleaseAction::kPause, "pause", "Pause a rollout: no more workloads are updated");
+  auto* resume = add(ReleaseAction::kResume, "resume",
+                     "Resume a paused rollout, or retry a release that was rolled back or aborted");
+  auto* abort = add(ReleaseAction::kAbort, "abort",
+                    "Abort a release: workloads roll back to the previous release, if there is one");
   for (auto* command : {pause, resume, abort})
     AddDryRunFlag(*command, arguments.dry_run, "Print what would change, and change nothing");
   for (auto* command : {describe, approve, pause, resume, abort})
@@ -221,13 +234,26 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
 }
 
 CommandResult RunRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
-  if (arguments.action == "create") return CreateRelease(arguments, deps);
-  if (arguments.action == "list") return ListReleases(arguments, deps);
-  if (arguments.action == "describe") return DescribeRelease(arguments, deps);
-  if (arguments.action == "approve") return ApproveRelease(arguments, deps);
-  if (arguments.action == "history") return ShowHistory(arguments, deps);
-  if (arguments.action == "restore") return RestoreReleases(arguments, deps);
-  if (arguments.action == "rollback") return RollBack(arguments, deps);
+  switch (arguments.action) {
+    case ReleaseAction::kCreate:
+      return CreateRelease(arguments, deps);
+    case ReleaseAction::kList:
+      return ListReleases(arguments, deps);
+    case ReleaseAction::kDescribe:
+      return DescribeRelease(arguments, deps);
+    case ReleaseAction::kApprove:
+      return ApproveRelease(arguments, deps);
+    case ReleaseAction::kHistory:
+      return ShowHistory(arguments, deps);
+    case ReleaseAction::kRestore:
+      return RestoreReleases(arguments, deps);
+    case ReleaseAction::kRollback:
+      return RollBack(arguments, deps);
+    case ReleaseAction::kPause:
+    case ReleaseAction::kResume:
+    case ReleaseAction::kAbort:
+      break;
+  }
   return Change(arguments, deps);
 }
 

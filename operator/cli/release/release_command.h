@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
@@ -26,9 +27,21 @@ class App;
 namespace rempart::cli {
 
 struct ReleaseArguments {
-  std::string action;  // "list", "describe", …; "" where the command was not given
+  enum class Action : std::uint8_t {
+    kCreate,
+    kList,
+    kDescribe,
+    kApprove,
+    kHistory,
+    kRestore,
+    kRollback,
+    kPause,
+    kResume,
+    kAbort
+  };
+  Action action = Action::kList;
   std::string name;
-  std::string format = "table";  // of list and history
+  std::string format = "table";  // of list, history and describe
   std::string airlock, channel;
   std::string to;      // of rollback
   bool watch = false;  // of describe

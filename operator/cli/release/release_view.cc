@@ -162,12 +162,14 @@ CommandResult ListReleases(const ReleaseArguments& arguments, const ReleaseDeps&
 }
 
 CommandResult DescribeRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+  if (arguments.watch && arguments.format == "json") return Unusable("--watch draws progress bars: leave out -o");
   std::string shown;
   for (WallTime now = deps.now;; now = deps.wait()) {
     const auto found = deps.get(arguments.name);
     // A watch of hours outlasts a restart of the API server.
     if (!found && (shown.empty() || found.error().kind != ErrorKind::kTransient))
       return Unusable(found.error().message);
+    if (arguments.format == "json") return {found->dump(2) + "\n"};
     if (!arguments.watch)
       return {ReleaseText(*found, std::nullopt, false) + EvidenceText(*found, arguments, deps), "", 0};
     const std::string text =

@@ -34,7 +34,7 @@ CLI::App* AddReportCommand(CLI::App& app, ReportArguments& arguments) {
       "  kubectl rempart report --html acme.html -n acme\n"
       "  kubectl rempart report --evidence evidence");
   AddNamespaceFlag(*report, arguments.ns, "Write a tenant's report, without data from other namespaces");
-  report->add_option("--html", arguments.file, "The file to write; - for standard output");
+  report->add_option("--html,--out", arguments.file, "The file to write; - for standard output");
   report->add_option("--evidence", arguments.evidence, "A new or empty folder for the signed documents and the report");
   report->add_option("--language", arguments.language, "en or fr; default: the regions' language")
       ->check(CLI::IsMember({"en", "fr"}));

@@ -54,6 +54,9 @@ Result<RegionFile> ReadRegion(std::string content, const std::string& file) {
 Result<RegionFile> LoadRegionFile(const std::string& file) {
   constexpr std::size_t kMaxRegionFile = 4 * 1024 * 1024;
   auto content = ReadFile(file, kMaxRegionFile);
+  if (!content && content.error().kind == ErrorKind::kNotFound && file.find_first_of("./") == file.npos)
+    content.error().message +=
+        "; --region takes a file, not a region's name: leave it out to use the cluster's regions";
   if (!content) return Fail(std::move(content.error()));
   if (const Json values = ParseChartValues(*content); values.contains("region"))
     return ReadRegion(CompactJson(RegionOfChartValues(values)), file);

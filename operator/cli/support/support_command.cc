@@ -27,20 +27,13 @@ void AddSupportRequest(CLI::App& parent, SupportArguments& arguments) {
       AddSupportAction(parent, arguments, SupportAction::kRequest, "request", "Ask a tenant for access to a namespace");
   request->add_option("NAME", arguments.name, "Name of the SupportAccess; default a generated one");
   request->add_option("--reason", arguments.reason, "Why you need access; the tenant reads this")->required();
-  request->add_option("--level", arguments.level, "look: pods, events and logs. exec: also run commands in pods")
-      ->required()
-      ->check(CLI::IsMember({"look", "exec"}));
   request
-      ->add_option_function<std::string>(
-          "--for",
-          [&arguments](const std::string& text) {
-            const auto duration = ParseDuration(text);
-            if (!duration) throw CLI::ValidationError("--for", duration.error().message);
-            arguments.duration = *duration;
-          },
-          "How long, counted from now and not from the approval, like 2h")
-      ->transform(DaysAsHours)
-      ->type_name("DURATION")
+      ->add_option("--level", arguments.level, "look (or view): pods, events and logs. exec: also run commands in pods")
+      ->required()
+      ->transform([](const std::string& level) { return level == "view" ? "look" : level; })
+      ->check(CLI::IsMember({"look", "exec"}));
+  AddDurationFlag(*request, "--for", arguments.duration,
+                  "How long, counted from now and not from the approval, like 2h")
       ->required();
   request->add_option("--person", arguments.person, "User name of the person who gets access; default your own");
   request->add_option("--country", arguments.country, "Where that person works from, like FR; not verified");

@@ -185,7 +185,8 @@ CommandResult SummarizeCollection(const Collection& collection, const EvidenceWr
 }  // namespace
 
 void AddCollectOptions(CLI::App& report, CollectArguments& arguments) {
-  report.add_option("--key", arguments.key, "Private key (PEM) that signs the folder's index")->needs("--evidence");
+  report.add_option("--key,--private-key", arguments.key, "Private key (PEM) that signs the folder's index")
+      ->needs("--evidence");
   report.add_option("--passphrase-file", arguments.passphrase_file, "File with the key's passphrase; default: ask")
       ->needs("--key");
   const std::size_t before = report.get_options().size();

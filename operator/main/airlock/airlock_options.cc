@@ -45,7 +45,9 @@ Parsed<AirlockOptions> ParseAirlockOptions(int argc, const char* const* argv) {
   CLI::App* write =
       add("export", Command::kExport, "Write releases and their evidence to an OCI layout archive; needs no cluster");
   write->add_option("ARCHIVE", options.archive, "The tar file to write")->required();
-  write->add_option("--airlock", options.airlock, "File with the Airlock's manifest, for its spec.source")->required();
+  write
+      ->add_option("--airlock,--airlock-file", options.airlock, "File with the Airlock's manifest, for its spec.source")
+      ->required();
   write
       ->add_option("--release", options.releases,
                    "CHANNEL or CHANNEL=VERSION; can be repeated; defaults to the newest version of each channel")
@@ -62,7 +64,8 @@ Parsed<AirlockOptions> ParseAirlockOptions(int argc, const char* const* argv) {
       ->check(CLI::IsMember({"trivy", "grype"}));
   scan->add_option("--program", options.program, "The scanner's path; defaults to the tool's name in PATH");
   scan->add_option("--database", options.database, "Trivy's cache folder, or Grype's database folder")->required();
-  scan->add_option("--key", options.key, "File with the private key of one of vulnerabilities.signers")->required();
+  scan->add_option("--key,--private-key", options.key, "File with the private key of one of vulnerabilities.signers")
+      ->required();
   scan->add_option("--airlock", options.airlock, "Only this Airlock; defaults to all that list the key");
   scan->add_option("--rescan-after", rescan, "When to scan an image again although the database is unchanged")
       ->capture_default_str();

@@ -6,6 +6,7 @@
 
 #include "operator/api/names.h"
 #include "operator/cli/common/field_managers.h"
+#include "operator/main/plugin/flagged_api.h"
 #include "operator/rules/cluster_dns.h"
 #include "src/base/json_members.h"
 #include "src/daemon/environment.h"
@@ -90,7 +91,7 @@ Status Cluster::Connect(const cli::GlobalFlags& flags, bool person) {
                             kube::ClientsFor(*found), person ? kube::PluginsFor(*found) : kube::RunExecPlugin);
   if (!made) return Fail(std::move(made.error()).While("client of " + found->config.server));
   default_namespace_ = found->config.ns;
-  api_ = std::move(*made);
+  api_ = std::make_unique<plugin::FlaggedApi>(std::move(*made), flags, clock_);
   return {};
 }
 

@@ -93,7 +93,7 @@ CommandResult TextOrError(const Result<std::string>& text) {
 }
 
 void AddRegionFileFlag(CLI::App& command, ExplainArguments& arguments) {
-  command.add_option("--region", arguments.region_file,
+  command.add_option("--region,--region-file", arguments.region_file,
                      "Read the SovereignRegion from this file instead of the cluster");
 }
 

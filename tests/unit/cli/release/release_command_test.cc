@@ -15,6 +15,8 @@
 namespace rempart::cli::release_command_test {
 namespace {
 
+using enum ReleaseArguments::Action;
+
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 
@@ -43,7 +45,7 @@ class ReleaseCommandTest : public ::testing::Test {
       return {};
     };
   }
-  CommandResult Run(const std::string& action) {
+  CommandResult Run(ReleaseArguments::Action action) {
     arguments_.action = action;
     arguments_.name = "web-2.4.1";
     return RunRelease(arguments_, deps_);
@@ -59,7 +61,7 @@ class ReleaseCommandTest : public ::testing::Test {
 
 TEST_F(ReleaseCommandTest, AnApprovalIsWhatTheOperatorCounts) {
   arguments_.key = dir_ / "office.pem";
-  const auto result = Run("approve");
+  const auto result = Run(kApprove);
   ASSERT_EQ(result.exit_code, 0) << result.error;
   EXPECT_THAT(result.error, HasSubstr("Office_1 approves web-2.4.1 (version 2.4.1 of channel ) until 2027-01-17"));
   EXPECT_THAT(written_["metadata"]["name"].get<std::string>(), ::testing::StartsWith("web-2.4.1.office-1."));
@@ -73,18 +75,18 @@ TEST_F(ReleaseCommandTest, AnApprovalIsWhatTheOperatorCounts) {
 TEST_F(ReleaseCommandTest, ApproveWarnsIfTheReleaseIsNotVerified) {
   arguments_.key = dir_ / "office.pem";
   subject_.release.status_json = R"({"conditions":[{"type":"Verified","status":"False","message":"not signed"}]})";
-  EXPECT_THAT(Run("approve").error, HasSubstr("warning: web-2.4.1 is not verified: not signed"));
+  EXPECT_THAT(Run(kApprove).error, HasSubstr("warning: web-2.4.1 is not verified: not signed"));
   subject_.release.status_json = R"({"conditions":[{"type":"Verified","status":"True"}]})";
-  EXPECT_THAT(Run("approve").error, ::testing::AllOf(HasSubstr("Cluster:  c1"), ::testing::Not(HasSubstr("warning"))));
+  EXPECT_THAT(Run(kApprove).error, ::testing::AllOf(HasSubstr("Cluster:  c1"), ::testing::Not(HasSubstr("warning"))));
 }
 
 TEST_F(ReleaseCommandTest, UrgencyIsSignedOnlyOnPurpose) {
   arguments_.key = dir_ / "office.pem";
   subject_.release.urgent = {.reason = "CVE"};
-  EXPECT_THAT(Run("approve").error, HasSubstr("Add --urgent"));
+  EXPECT_THAT(Run(kApprove).error, HasSubstr("Add --urgent"));
   EXPECT_TRUE(written_.is_null());
   arguments_.urgent = true;
-  EXPECT_THAT(Run("approve").error, HasSubstr("Urgent:   CVE (soak at most 10m0s)"));
+  EXPECT_THAT(Run(kApprove).error, HasSubstr("Urgent:   CVE (soak at most 10m0s)"));
 }
 
 TEST_F(ReleaseCommandTest, RollbackAbortsInAnOrderThatStartsNothingElse) {
@@ -103,9 +105,9 @@ TEST_F(ReleaseCommandTest, RollbackAbortsInAnOrderThatStartsNothingElse) {
   };
   arguments_.channel = "web";
   arguments_.to = "3";
-  EXPECT_THAT(Run("rollback").error, HasSubstr("give a version that has rolled out: 1, 2, 4"));
+  EXPECT_THAT(Run(kRollback).error, HasSubstr("give a version that has rolled out: 1, 2, 4"));
   arguments_.to = "v1.0.0";
-  EXPECT_EQ(Run("rollback").exit_code, 0);
+  EXPECT_EQ(Run(kRollback).exit_code, 0);
   EXPECT_EQ(aborted, "6245");
 }
 
@@ -119,7 +121,7 @@ TEST_F(ReleaseCommandTest, WatchShowsBarsUntilTheReleaseEnds) {
     return kNow;
   };
   arguments_.watch = true;
-  EXPECT_EQ(Run("describe").exit_code, 1);
+  EXPECT_EQ(Run(kDescribe).exit_code, 1);
   EXPECT_THAT(shown, ::testing::ElementsAre(HasSubstr("[█████░░░░░░░░░░░░░░░]  25%  canary"), HasSubstr("WentBack")));
 }
 
@@ -160,7 +162,7 @@ TEST_F(ReleaseCommandTest, ARestoreDoesNotDependOnTheOrderOfTheHistory) {
 
 TEST_F(ReleaseCommandTest, ADryRunWritesNothing) {
   arguments_.dry_run = true;
-  for (const char* action : {"pause", "resume", "abort"})
+  for (const auto action : {kPause, kResume, kAbort})
     EXPECT_THAT(Run(action).output, HasSubstr("(dry run) web-2.4.1 is"));
   EXPECT_TRUE(written_.is_null());
 }
@@ -168,22 +170,22 @@ TEST_F(ReleaseCommandTest, ADryRunWritesNothing) {
 TEST_F(ReleaseCommandTest, AStrangersKeyIsRefusedBeforeItSigns) {
   arguments_.key = dir_ / "office.pem";
   subject_.airlock.approvers[0].key = crypto::PrivateKey::Generate()->public_key();
-  const auto result = Run("approve");
+  const auto result = Run(kApprove);
   EXPECT_EQ(result.exit_code, 1);
   EXPECT_THAT(result.error, HasSubstr("is not the key of an approver of airlock vendor"));
   EXPECT_TRUE(written_.is_null());
 }
 
 TEST_F(ReleaseCommandTest, PauseResumeAndAbortWriteFieldsThatNoManifestHas) {
-  Run("pause");
+  Run(kPause);
   EXPECT_EQ(written_["patch"], Json::parse(R"({"spec":{"paused":true}})"));
-  Run("abort");
+  Run(kAbort);
   EXPECT_EQ(written_["patch"], Json::parse(R"({"spec":{"aborted":true}})"));
   release_ = {{"status", {{"state", "Paused"}, {"attempt", 1}}}};
-  Run("resume");
+  Run(kResume);
   EXPECT_EQ(written_["patch"], Json::parse(R"({"spec":{"aborted":null,"paused":null}})"));
   release_["status"]["state"] = "Aborted";
-  Run("resume");
+  Run(kResume);
   EXPECT_EQ(written_["patch"], Json::parse(R"({"spec":{"aborted":null,"paused":null,"attempt":2}})"));
 }
 
@@ -193,9 +195,9 @@ TEST_F(ReleaseCommandTest, ListAndDescribeShowTextAsText) {
     "status":{"state":"RollingOut","message":"wave canary\u001b[2J soaks","conditions":[{"type":"Verified","status":"True",
     "message":"signed by vendor"}],"waves":[{"name":"canary","state":"Updating","updated":1,"total":2}]}})");
   deps_.list = [this]() -> Result<std::vector<Json>> { return std::vector<Json>{release_, Json()}; };
-  const auto list = Run("list");
+  const auto list = Run(kList);
   EXPECT_THAT(list.output, HasSubstr("web-2.4.1   web       2.4.1     RollingOut   canary Updating 1/2\n"));
-  const auto described = Run("describe");
+  const auto described = Run(kDescribe);
   EXPECT_THAT(described.output, HasSubstr("Verified:  True: signed by vendor\n"));
   EXPECT_THAT(described.output, HasSubstr("canary  Updating, 1 of 2 workloads are updated and ready\n"));
   EXPECT_EQ(described.output.find('\x1b'), std::string::npos);
@@ -206,7 +208,7 @@ TEST_F(ReleaseCommandTest, DescribeShowsMetricCheckResults) {
     {"name":"errors","answer":"No","value":"0.2","wanted":"below 0.01","failures":2,"asked":"2026-01-01T00:00:00Z"},
     {"name":"latency","answer":"Unknown","wanted":"below 1","message":"no data","asked":"2026-01-01T00:00:00Z"}]}],
     "notices":[{"event":"WaveBroken","to":"on-call","state":"Waiting","message":"HTTP 503"}]}})");
-  const auto described = Run("describe");
+  const auto described = Run(kDescribe);
   EXPECT_THAT(
       described.output,
       HasSubstr("metric check errors: 0.2, expected below 0.01: No, 2 in a row (queried 2026-01-01T00:00:00Z)\n"));

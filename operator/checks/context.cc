@@ -131,7 +131,7 @@ std::optional<Verdict> Context::FindViolations(std::string_view clause) const {
     (cites ? known : unknown).push_back(fmt::format("{} ({})", one.rule, one.count));
   }
   if (!violated.empty())
-    return Verdict::Violated(
+    return Verdict::RulesViolated(
         Say("Existing objects violate {}.", "Des objets existants enfreignent {}.", Examples(violated)));
   if (!unselected.empty())
     return Verdict::Unknown(Say("Some pods lack the region's node selector: {}.",

@@ -42,6 +42,13 @@ class Verdict {
     return verdict;
   }
 
+  // Violated because existing objects violate rules. The check `rules` reports all of these too.
+  static Verdict RulesViolated(std::string message) {
+    Verdict verdict = Violated(std::move(message));
+    verdict.of_rules_ = true;
+    return verdict;
+  }
+
   // Adds a sentence on something that the verdict does not cover.
   Verdict& LeaveOut(std::string sentence) {
     left_out_.push_back(std::move(sentence));
@@ -52,6 +59,7 @@ class Verdict {
   bool holds() const { return result_ == CheckResult::kHolds; }
   bool needs_attention() const { return result_ >= CheckResult::kUnknown; }
   bool unreadable() const { return unreadable_; }
+  bool of_rules() const { return of_rules_; }
   const std::string& message() const { return message_; }  // the evidence, or why there is none
   const std::vector<std::string>& left_out() const { return left_out_; }
   std::optional<WallTime> observed() const { return observed_; }  // the time of the oldest fact, if it holds
@@ -60,7 +68,7 @@ class Verdict {
   Verdict(CheckResult result, std::string message) : result_(result), message_(std::move(message)) {}
 
   CheckResult result_;
-  bool unreadable_ = false;
+  bool unreadable_ = false, of_rules_ = false;
   std::string message_;
   std::vector<std::string> left_out_;
   std::optional<WallTime> observed_;

@@ -28,7 +28,7 @@ ReportFinding WorstOf(const checks::Verdicts& verdicts, std::initializer_list<st
   for (const std::string_view id : ids) {
     const checks::Verdict& verdict = checks::VerdictOf(verdicts, id);
     worst = std::max(worst, verdict.result());
-    finding.text += (finding.text.empty() ? "" : " ") + verdict.message();
+    if (finding.text != verdict.message()) finding.text += (finding.text.empty() ? "" : " ") + verdict.message();
     finding.notes.insert(finding.notes.end(), verdict.left_out().begin(), verdict.left_out().end());
   }
   finding.result = worst == checks::CheckResult::kHolds ? kShown : kNotShown;
@@ -98,19 +98,42 @@ std::string ResultText(ReportFinding::Result result, const ReportPage& page) {
   return page.Say("Not covered", "Non couvert");
 }
 
-void WriteEvidence(const ReportFinding& finding, ReportPage& page) {
-  page.Text(finding.text);
-  for (const std::string& note : finding.notes) page.Note(note);
+// Each caveat once, in the order of the checks. Results refer to them by number.
+std::vector<std::string> CaveatsOf(const checks::Verdicts& verdicts) {
+  std::vector<std::string> caveats;
+  for (const checks::CheckVerdict& one : verdicts)
+    for (const std::string& sentence : one.verdict.left_out())
+      if (std::ranges::count(caveats, sentence) == 0) caveats.push_back(sentence);
+  return caveats;
 }
 
-void WritePromise(const std::string& title, const ReportFinding& finding, ReportPage& page) {
+// Returns "See caveats 1, 3.", or "".
+std::string ReferToCaveats(const std::vector<std::string>& own, const checks::Verdicts& verdicts,
+                           const ReportPage& page) {
+  const std::vector<std::string> all = CaveatsOf(verdicts);
+  std::vector<std::size_t> numbers;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (std::ranges::count(own, all[i]) > 0) numbers.push_back(i + 1);
+  if (numbers.empty()) return {};
+  const std::string list = fmt::format("{}", fmt::join(numbers, ", "));
+  return numbers.size() == 1 ? page.Say("See caveat {}.", "Voir la réserve {}.", list)
+                             : page.Say("See caveats {}.", "Voir les réserves {}.", list);
+}
+
+void WriteEvidence(const ReportFinding& finding, const checks::Verdicts& verdicts, ReportPage& page) {
+  page.Text(finding.text);
+  if (!finding.notes.empty()) page.Note(ReferToCaveats(finding.notes, verdicts, page));
+}
+
+void WritePromise(const std::string& title, std::string_view id, const checks::Verdicts& verdicts, ReportPage& page) {
+  const ReportFinding finding = WorstOf(verdicts, {id});
   const auto card = page.Open("section", {{"class", ResultStyle(finding.result)}});
   {
     const auto line = page.Open("div", {{"class", "title"}});
     page.Element("h4", title);
     page.Element("span", ResultText(finding.result, page), {{"class", "result"}});
   }
-  WriteEvidence(finding, page);
+  WriteEvidence(finding, verdicts, page);
 }
 
 // The subjects are our own summaries of SecNumCloud 3.2.
@@ -234,7 +257,7 @@ void WriteChecks(const checks::Verdicts& verdicts, ReportPage& page) {
   rows.reserve(verdicts.size());
   for (const auto& [check, verdict] : verdicts) {
     std::string evidence = verdict.message();
-    for (const std::string& sentence : verdict.left_out()) evidence += " " + sentence;
+    if (!verdict.left_out().empty()) evidence += " " + ReferToCaveats(verdict.left_out(), verdicts, page);
     rows.push_back({std::string(check->id), results.at(static_cast<std::size_t>(verdict.result())),
                     page.Say("{0}", "{1}", check->claim, check->french_claim), evidence,
                     ReportTime(verdict.observed())});
@@ -245,10 +268,17 @@ void WriteChecks(const checks::Verdicts& verdicts, ReportPage& page) {
 }
 
 void WritePromises(const checks::Verdicts& verdicts, ReportPage& page) {
-  const auto cards = page.Open("div", {{"class", "promises"}});
-  WritePromise(page.Say("Data residency", "Localisation des données"), WorstOf(verdicts, {"placement"}), page);
-  WritePromise(page.Say("Local keys", "Clés locales"), WorstOf(verdicts, {"local-keys"}), page);
-  WritePromise(page.Say("Staged updates", "Mises à jour par étapes"), WorstOf(verdicts, {"staged-updates"}), page);
+  {
+    const auto cards = page.Open("div", {{"class", "promises"}});
+    WritePromise(page.Say("Data residency", "Localisation des données"), "placement", verdicts, page);
+    WritePromise(page.Say("Local keys", "Clés locales"), "local-keys", verdicts, page);
+    WritePromise(page.Say("Staged updates", "Mises à jour par étapes"), "staged-updates", verdicts, page);
+  }
+  const std::vector<std::string> caveats = CaveatsOf(verdicts);
+  if (caveats.empty()) return;
+  page.Element("h4", page.Say("Caveats", "Réserves"));
+  const auto list = page.Open("ol", {{"class", "note"}});
+  for (const std::string& caveat : caveats) page.Element("li", caveat);
 }
 
 void WriteClauses(const checks::RegionView& region, const checks::Verdicts& verdicts, const std::string& id,
@@ -275,7 +305,7 @@ void WriteClauses(const checks::RegionView& region, const checks::Verdicts& verd
       page.Element("span", ResultText(clause.finding.result, page), {{"class", "result"}});
     }
     const auto cell = page.Open("td");
-    WriteEvidence(clause.finding, page);
+    WriteEvidence(clause.finding, verdicts, page);
     if (clause.finding.result == ReportFinding::Result::kShown)
       page.Note(page.Say("Not checked: {}.", "Non vérifié : {}.", clause.unchecked));
   }

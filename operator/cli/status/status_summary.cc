@@ -78,7 +78,8 @@ std::vector<const CheckVerdict*> FindCauses(const checks::Verdicts& verdicts) {
       // A managed cluster hides its control plane for good.
       const bool hidden = result == CheckResult::kUnknown &&
                           ((root != nullptr && root != &one) || one.check->kind == checks::Check::Kind::kControlPlane);
-      if (one.verdict.result() == result && !hidden && messages.insert(one.verdict.message()).second)
+      const bool repeats = one.verdict.of_rules() && one.check->id != "rules";
+      if (one.verdict.result() == result && !hidden && !repeats && messages.insert(one.verdict.message()).second)
         causes.push_back(&one);
     }
   }

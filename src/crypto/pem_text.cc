@@ -70,7 +70,7 @@ Result<PublicKey> PublicKeyIn(std::string_view content) {
   return PublicKey::FromPem(pem.append("\n").append(kLast).append("\n"));
 }
 
-Result<PrivateKey> PrivateKeyIn(Secret content, const PrivateKey::AskPassphrase& ask) {
+Result<PrivateKey> PrivateKeyIn(Secret content, const AskPassphrase& ask) {
   const Secret pem = PlainText(std::move(content));
   return PrivateKey::FromPem(BlockIn(pem.view(), "PRIVATE KEY"), ask);
 }

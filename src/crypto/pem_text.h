@@ -22,6 +22,6 @@ Result<PublicKey> PublicKeyIn(std::string_view content);
 inline constexpr std::size_t kMaxPublicKeyFile = std::size_t{64} * 1024;
 
 // `ask` is called only for an encrypted key.
-Result<PrivateKey> PrivateKeyIn(Secret content, const PrivateKey::AskPassphrase& ask = {});
+Result<PrivateKey> PrivateKeyIn(Secret content, const AskPassphrase& ask = {});
 
 }  // namespace rempart::crypto

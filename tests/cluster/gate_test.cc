@@ -57,14 +57,17 @@ TEST_F(GateTest, ARefusalNamesEveryRuleThatIsBroken) {
   };
   Json pod = Pod();
   pod["spec"]["nodeName"] = NodeName("foreign");
-  pod["spec"]["containers"][0]["image"] = "evil.example/web:1";
+  pod["spec"]["initContainers"] = Json::array({pod["spec"]["containers"][0]});
+  pod["spec"]["initContainers"][0]["name"] = "prepare";
+  pod["spec"]["initContainers"][0]["image"] = "evil.example/web:1";
   pod["spec"]["volumes"] = Json::array({{{"name", "share"}, {"csi", {{"driver", "nas.example"}}}}});
   const std::string all = said(pod);
   EXPECT_THAT(all, ::testing::HasSubstr("denied request: RP-101 spec.nodeName: " + NodeName("foreign") + " is not"));
-  EXPECT_THAT(all, ::testing::HasSubstr(". RP-301 spec.containers[name="));
-  EXPECT_THAT(all, ::testing::HasSubstr("evil.example/web:1 comes from a registry"));
+  EXPECT_THAT(all, ::testing::HasSubstr(
+                       ". RP-301 spec.initContainers[name=prepare].image: evil.example/web:1 comes from a registry"));
+  EXPECT_THAT(all, ::testing::Not(::testing::HasSubstr("spec.containers")));
   EXPECT_THAT(all, ::testing::HasSubstr(". RP-302 "));
-  EXPECT_THAT(all, ::testing::HasSubstr(". RP-407 spec.volumes[*]: nas.example is an inline volume"));
+  EXPECT_THAT(all, ::testing::HasSubstr(". RP-407 spec.volumes[name=share]: nas.example is an inline volume"));
   EXPECT_THAT(all, ::testing::Not(::testing::HasSubstr("RP-104")));
 
   // The server drops a message of two lines, and one of over 5 KiB.

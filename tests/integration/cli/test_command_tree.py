@@ -2,6 +2,7 @@
 import json
 import re
 import shlex
+import socket
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -72,12 +73,42 @@ def test_commands_take_kubectls_spellings(commands: dict[str, str], work: Path) 
 
     for name, text in commands.items():
         assert ("\n  --dry-run" in text) != (name in READ_ONLY), name
-        if re.search(r"--output \S*json", text):
+        if re.search(r"--output \S*json(?!.*Needs)", text):
             assert parses(name, "-o", "json") and parses(name, "-o", "yaml") and not parses(name, "-o", "xml"), name
         if name not in {*READ_ONLY, "key backup"}:  # that one needs --replaced
             assert parses(name, "--dry-run", "client") and parses(name, "--dry-run", "server") and not parses(name, "--dry-run", "soon"), name
-        for flag, kind in re.findall(r"^  (--(?:timeout|for|valid|since|until|soak|[a-z-]+-(?:for|gap))) (\S+)", text, re.MULTILINE):
+        for flag, kind in re.findall(r"^  (--(?:timeout|for|valid|since|until|soak|[a-z-]+-(?:for|gap)))(?:,\S+)? (\S+)", text, re.MULTILINE):
             assert kind.startswith("DURATION") and parses(name, flag, "1d12h"), (name, flag)
+
+
+def test_flags_that_contradict_each_other_are_refused(commands: dict[str, str], work: Path) -> None:
+    for name, text in commands.items():
+        words = [word for word in examples(name, text)[0] if word != "-A"]
+        if "-n" in words:
+            del words[words.index("-n"):words.index("-n") + 2]
+        if "-n,--namespace" in text:
+            assert "contradict" in plugin("-n", "a", *words, "-n=b", cwd=work, status=2).stderr, name
+            assert "contradict" not in plugin("-n=a", *words, "-n", "a", cwd=work, status=None).stderr, name
+        if "-A,--all-namespaces" in text:
+            assert "contradict" in plugin(*words, "-n", "a", "-A", cwd=work, status=2).stderr, name
+            assert "contradict" in plugin("-A", *words, "-n", "a", cwd=work, status=2).stderr, name
+    assert "excludes" in plugin("release", "approve", "web", "--key=k", "--skip-chart-review", "-f", "values.yaml", status=2).stderr
+    assert "--accept-for requires --accept" in plugin("release", "approve", "web", "--key=k", "--accept-for=7d", status=2).stderr
+
+
+def test_errors_name_the_fix() -> None:
+    assert "takes a file, not a region's name" in plugin("check", "--region-file", "france", SAMPLE, status=2).stderr
+    assert "like 2 or 1.25" in plugin("attest", "node", "a", "--key=k", "--pue=1,25", status=2).stderr
+
+
+def test_a_request_times_out_and_is_logged(work: Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        config = {"clusters": [{"name": "c", "cluster": {"server": f"http://127.0.0.1:{silent.getsockname()[1]}"}}], "current-context": "c",
+                  "users": [{"name": "c", "user": {}}], "contexts": [{"name": "c", "context": {"cluster": "c", "user": "c"}}]}
+        (work / "config").write_text(json.dumps(config))
+        said = plugin("release", "list", "--kubeconfig", work / "config", "--request-timeout=50ms", "-v=6", status=2).stderr
+    took = re.match(r"GET /apis/rempart.dev/v1alpha1/releases\S* 0 in (\d+) ms\n", said)
+    assert took and int(took[1]) < 30_000, said  # the default timeout
 
 
 def test_yaml_has_what_json_has() -> None:

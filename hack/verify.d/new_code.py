@@ -2,7 +2,8 @@
 """Which files are to be clean as they come: those that BASE did not have, and those that are no longer as they were there.
 
 A file that was moved counts as what it was, unless more differs than where things are: in C++ nothing is made of layout,
-comments, #include lines and the namespaces that names are written with. Without BASE in the clone's history every file counts.
+comments, #include lines, the text of string literals and the namespaces that names are written with. Without BASE in the clone's
+history every file counts.
 
 Usage: new_code.py [--added] PATTERN...       prints them; --added: only those that BASE did not have
 """
@@ -14,8 +15,11 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BASE = "c21a263e05468f333b4710b97ff4489e33cd1aa6"
 # `hack/verify --fast` runs clang-tidy only over what is new or changed since this later commit.
-FAST_TIDY_BASE = "f502aed5660d8b6f2af2c5dd5f4a0d0c755e379c"
-PLACE = re.compile(r"^\s*(#\s*include\b.*|(using )?namespace\b.*)$|(^|\s)//.*$", re.MULTILINE)
+FAST_TIDY_BASE = "0b4c29aa27cb1f19a21a2e142e4bf0b41509af94"
+PLACE = re.compile(r"^\s*(#\s*include\b.*|(using )?namespace\b.*)$", re.MULTILINE)
+COMMENT = re.compile(r"(^|\s)//.*$", re.MULTILINE)
+# A character or comment, which may hold a quote; or adjacent string literals.
+TEXT = re.compile(r"""('(?:\\.|[^'\\\n])'|//.*)|(?:(?:R"(\w*)\([\s\S]*?\)\2"|"(?:\\.|[^"\\\n])*")\s*)+""")
 
 
 def git(*arguments: str, may_fail: bool = False) -> str:
@@ -33,7 +37,8 @@ def essence(path: str, text: str) -> str:
     """What is left of a file when it does not matter where it and its neighbours are."""
     if not path.endswith((".cc", ".h")):
         return text
-    return re.sub(r"\b[a-z][a-z0-9_]*::|\s+", "", PLACE.sub("", text))
+    code = TEXT.sub(lambda match: match[1] or '""', PLACE.sub("", text))
+    return re.sub(r"\b[a-z][a-z0-9_]*::|\s+", "", COMMENT.sub("", code))
 
 
 def since_base(base: str) -> dict[str, str]:

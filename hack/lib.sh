@@ -168,6 +168,16 @@ tools_dir() {
   say "$CACHE/tools/${hash:0:16}"
 }
 
+# install_control_plane: compiles the programs of hack/cluster that CLUSTER_PREBUILT does not have
+install_control_plane() {
+  local groups=(control-plane)
+  if [[ ${CLUSTER_PREBUILT:-} ]]; then
+    groups=(kwok)
+    [[ -x $CLUSTER_PREBUILT/kube-controller-manager && -x $CLUSTER_PREBUILT/kube-scheduler ]] || groups+=(controllers)
+  fi
+  "$ROOT/hack/bootstrap" --quiet "${groups[@]}"
+}
+
 # python_list NAME: pip's requirements, with hashes, of what hack/verify runs (checkers) and of what tests/clients drives (clients)
 python_list() {
   case $1 in
@@ -200,6 +210,10 @@ scanners_dir() { say "$CACHE/conda/scanners-$(cksum <<<"$SCANNERS" | cut -d' ' -
 NODE_TOOLS='kubernetes-node=1.34.3 coredns=1.8.4'
 NETWORK_POLICIES_MODULE=$ROOT/tests/e2e/network-policies
 node_tools_dir() { say "$CACHE/conda/node-tools-$(cat - "$NETWORK_POLICIES_MODULE/go.mod" <<<"$NODE_TOOLS" | cksum | cut -d' ' -f1)"; }
+
+# Likewise `hack/bootstrap prebuilt`: a control plane for the demo, which then need not compile one.
+PREBUILT_CONTROL_PLANE='kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16'
+prebuilt_dir() { say "$CACHE/conda/control-plane-$(cksum <<<"$PREBUILT_CONTROL_PLANE" | cut -d' ' -f1)"; }
 
 # Likewise `hack/bootstrap actionlint`, which checks .github/workflows.
 ACTIONLINT_VERSION=1.7.12

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154,SC2034,SC2016  # state, the pids and the functions are those of hack/demo; show expands its command
 # What hack/demo shows: the three promises, as the commands that a user types and their real output.
 
+source "$ROOT/hack/demo.d/control_plane.sh"
 source "$ROOT/hack/demo.d/key_service.sh"
 source "$ROOT/hack/lib.d/supplier.sh"
 
@@ -17,8 +18,11 @@ show() {
 }
 edit_region() { kubectl patch sovereignregion france --type=merge -p "$1"; }
 
-"$ROOT/hack/bootstrap" --quiet cpp control-plane
+"$ROOT/hack/bootstrap" --quiet cpp
+choose_control_plane
+install_control_plane & # its downloads leave the cores to the compiler
 build rempart-operator
+wait $!
 start_cluster
 must install_crds
 start_operator

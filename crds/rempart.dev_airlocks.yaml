@@ -59,7 +59,7 @@ spec:
                 description: Who approves releases.
                 properties:
                   approvers:
-                    description: Who may approve.
+                    description: Who may approve. Each approver needs a different key.
                     items:
                       properties:
                         name:
@@ -69,7 +69,7 @@ spec:
                           pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                           type: string
                         organisation:
-                          description: The approver's organisation. If unset, the approver counts as one.
+                          description: The approver's organisation. An approver without one counts as a separate organisation.
                           maxLength: 63
                           minLength: 1
                           pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
@@ -109,14 +109,14 @@ spec:
                   reason: FieldValueInvalid
                   rule: self.quorum <= size(self.approvers)
               ca:
-                description: CA certificates in PEM that verify Prometheus and notification webhooks. The system's if unset.
+                description: 'CA certificates in PEM that verify Prometheus and the notification webhooks. Default: the system''s CAs.'
                 maxLength: 65536
                 type: string
               evidence:
-                description: What each image needs besides its signature.
+                description: 'The release evidence that each image needs besides its signature. Needs `quarantine`. See docs/airlock-evidence.md. Default: none.'
                 properties:
                   platforms:
-                    description: The platforms that need evidence, such as linux/amd64. All of an image's platforms if unset.
+                    description: 'The platforms that need evidence, such as `linux/amd64`. Default: all of the image''s platforms.'
                     items:
                       maxLength: 64
                       pattern: ^[a-z0-9]+/[a-z0-9]+(/[a-z0-9.]+)?$
@@ -126,10 +126,10 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   provenance:
-                    description: SLSA provenance v0.2 or v1, attested by one of signatures, or of its own signers.
+                    description: Requires SLSA provenance v0.2 or v1, attested by a signer in `spec.signatures` or `provenance.signers`.
                     properties:
                       builders:
-                        description: The builder ids that are accepted. * stands for any text without a slash, ** for any text.
+                        description: The accepted builder IDs. `*` matches any text without a slash, and `**` matches any text.
                         items:
                           maxLength: 512
                           minLength: 1
@@ -143,20 +143,20 @@ spec:
                         items:
                           properties:
                             keyless:
-                              description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                              description: The identity in a keyless Sigstore signature. Needs `spec.sigstore.trustedRoot`.
                               properties:
                                 issuer:
-                                  description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+                                  description: The OIDC issuer, such as `https://token.actions.githubusercontent.com`.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
                                 sourceRepository:
-                                  description: The repository that the build ran for, such as https://github.com/acme/web.
+                                  description: The source repository that the build ran for, such as `https://github.com/acme/web`. Required for GitHub Actions.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
                                 subject:
-                                  description: The certificate's URI or e-mail address, compared whole.
+                                  description: The exact URI or e-mail address in the certificate. Set either this or `subjectPattern`.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
@@ -176,17 +176,17 @@ spec:
                                 reason: FieldValueRequired
                                 rule: has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')
                             name:
-                              description: A name for the key.
+                              description: A name for the signer.
                               maxLength: 63
                               pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                               type: string
                             publicKey:
-                              description: An ECDSA or RSA public key in PEM, such as cosign.pub.
+                              description: An ECDSA or RSA public key in PEM, such as `cosign.pub`. Set either this or `keyless`.
                               maxLength: 4096
                               minLength: 1
                               type: string
                             signatureRepository:
-                              description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                              description: Another repository of the same registry that stores this signer's attestations, like `COSIGN_REPOSITORY`.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
@@ -204,7 +204,7 @@ spec:
                         - name
                         x-kubernetes-list-type: map
                       sourceRepositories:
-                        description: The repositories that it may be built from, such as https://github.com/acme/*. Any if unset.
+                        description: 'The source repositories that an image may be built from, such as `https://github.com/acme/*`. Default: any.'
                         items:
                           maxLength: 512
                           minLength: 1
@@ -217,27 +217,27 @@ spec:
                     - builders
                     type: object
                   sbom:
-                    description: An SBOM in SPDX or CycloneDX JSON, attested by a key of signatures or of vulnerabilities.signers.
+                    description: An SBOM in SPDX or CycloneDX JSON, attested by a signer in `spec.signatures` or `vulnerabilities.signers`.
                     properties:
                       required:
-                        description: Whether a release without one fails.
+                        description: Whether a release without an SBOM fails.
                         type: boolean
                     required:
                     - required
                     type: object
                   vulnerabilities:
-                    description: An attested report of Trivy or Grype for each platform.
+                    description: Requires an attested Trivy or Grype report for each platform.
                     properties:
                       allowUnknownSeverity:
-                        description: Whether findings without a severity pass. They do not if unset.
+                        description: 'Whether findings without a severity pass. Default: `false`.'
                         type: boolean
                       maxAge:
-                        description: How old a report may be when the release is approved. 168h if unset.
+                        description: 'How old a report may be when the release is approved. Default: `168h`.'
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
                       maxDatabaseAge:
-                        description: How old the scanner's database may be at the time of the scan. Any age if unset.
+                        description: 'How old the scanner''s database may be at the time of the scan. Default: no limit.'
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
@@ -251,24 +251,24 @@ spec:
                         - Critical
                         type: string
                       signers:
-                        description: Keys trusted to sign reports.
+                        description: Who may sign vulnerability reports.
                         items:
                           properties:
                             keyless:
-                              description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                              description: The identity in a keyless Sigstore signature. Needs `spec.sigstore.trustedRoot`.
                               properties:
                                 issuer:
-                                  description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+                                  description: The OIDC issuer, such as `https://token.actions.githubusercontent.com`.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
                                 sourceRepository:
-                                  description: The repository that the build ran for, such as https://github.com/acme/web.
+                                  description: The source repository that the build ran for, such as `https://github.com/acme/web`. Required for GitHub Actions.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
                                 subject:
-                                  description: The certificate's URI or e-mail address, compared whole.
+                                  description: The exact URI or e-mail address in the certificate. Set either this or `subjectPattern`.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
@@ -288,17 +288,17 @@ spec:
                                 reason: FieldValueRequired
                                 rule: has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')
                             name:
-                              description: A name for the key.
+                              description: A name for the signer.
                               maxLength: 63
                               pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                               type: string
                             publicKey:
-                              description: An ECDSA or RSA public key in PEM, such as cosign.pub.
+                              description: An ECDSA or RSA public key in PEM, such as `cosign.pub`. Set either this or `keyless`.
                               maxLength: 4096
                               minLength: 1
                               type: string
                             signatureRepository:
-                              description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                              description: Another repository of the same registry that stores this signer's attestations, like `COSIGN_REPOSITORY`.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
@@ -320,20 +320,20 @@ spec:
                         items:
                           properties:
                             keyless:
-                              description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                              description: The identity in a keyless Sigstore signature. Needs `spec.sigstore.trustedRoot`.
                               properties:
                                 issuer:
-                                  description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+                                  description: The OIDC issuer, such as `https://token.actions.githubusercontent.com`.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
                                 sourceRepository:
-                                  description: The repository that the build ran for, such as https://github.com/acme/web.
+                                  description: The source repository that the build ran for, such as `https://github.com/acme/web`. Required for GitHub Actions.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
                                 subject:
-                                  description: The certificate's URI or e-mail address, compared whole.
+                                  description: The exact URI or e-mail address in the certificate. Set either this or `subjectPattern`.
                                   maxLength: 512
                                   minLength: 1
                                   type: string
@@ -353,17 +353,17 @@ spec:
                                 reason: FieldValueRequired
                                 rule: has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')
                             name:
-                              description: A name for the key.
+                              description: A name for the signer.
                               maxLength: 63
                               pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                               type: string
                             publicKey:
-                              description: An ECDSA or RSA public key in PEM, such as cosign.pub.
+                              description: An ECDSA or RSA public key in PEM, such as `cosign.pub`. Set either this or `keyless`.
                               maxLength: 4096
                               minLength: 1
                               type: string
                             signatureRepository:
-                              description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                              description: Another repository of the same registry that stores this signer's attestations, like `COSIGN_REPOSITORY`.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
@@ -386,7 +386,7 @@ spec:
                     type: object
                 type: object
               notify:
-                description: Webhook notifications about releases, as JSON with a text for chat tools.
+                description: Webhook notifications about releases. See docs/airlock-services.md#notifications.
                 items:
                   properties:
                     address:
@@ -398,10 +398,10 @@ spec:
                       - message: must be like https://prometheus.monitoring:9090
                         rule: self.matches('^https?://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?(:[0-9]{1,5})?([/?][!$-~]*)?$')
                     allowPlainHTTP:
-                      description: Allows an http:// address. The connection is then neither encrypted nor authenticated, and carries no token.
+                      description: 'Allows an `http://` address. The connection is then neither encrypted nor authenticated, and carries no bearer token. Default: `false`.'
                       type: boolean
                     events:
-                      description: 'The events to send: ApprovalNeeded (a verified release lacks approvals), WaveBroken (a wave broke), RolledOut (every wave is done).'
+                      description: 'The events to send. `ApprovalNeeded`: a verified release lacks approvals. `WaveBroken`: a wave failed. `RolledOut`: every wave is done.'
                       items:
                         enum:
                         - ApprovalNeeded
@@ -413,7 +413,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     format:
-                      description: JSON sends the whole document. Chat sends only its text, for Mattermost and Rocket.Chat. If unset, JSON is sent, and then Chat if the webhook rejects it.
+                      description: '`JSON` sends the whole document. `Chat` sends only its text, for Mattermost and Rocket.Chat. Default: `JSON`, then `Chat` if the webhook rejects it.'
                       enum:
                       - JSON
                       - Chat
@@ -439,22 +439,22 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               quarantine:
-                description: Where releases wait until they are approved. With it, a release is evaluated there, and rolls out only after it was promoted to the region's registry.
+                description: Where releases wait until they are approved. With a quarantine, a release is evaluated there, and rolls out only after it is promoted to the region's registry.
                 properties:
                   minimum:
-                    description: How long after its creation a Release is promoted at the earliest. An urgent one waits at most its own soak.
+                    description: 'The minimum time from a Release''s creation to its promotion. An urgent release waits at most its own `soak`. Default: `0s`.'
                     maxLength: 40
                     pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                     type: string
                   registry:
-                    description: A registry, or a project of one, that nodes cannot pull from.
+                    description: A registry, or a project in one, that nodes cannot pull from.
                     properties:
                       ca:
-                        description: CA certificates in PEM that verify its certificate. The system's if unset.
+                        description: 'CA certificates in PEM that verify the registry''s certificate. Default: the system''s CAs.'
                         maxLength: 65536
                         type: string
                       host:
-                        description: Its host, with the port if it is not 443.
+                        description: The registry's host, with the port if it is not 443.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?$
@@ -483,11 +483,11 @@ spec:
                 description: The region's own registry, which nodes pull from.
                 properties:
                   ca:
-                    description: CA certificates in PEM that verify its certificate. The system's if unset.
+                    description: 'CA certificates in PEM that verify the registry''s certificate. Default: the system''s CAs.'
                     maxLength: 65536
                     type: string
                   host:
-                    description: Its host, with the port if it is not 443.
+                    description: The registry's host, with the port if it is not 443. A loopback address without `ca` uses plain HTTP.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?$
@@ -499,10 +499,10 @@ spec:
                 - host
                 type: object
               retention:
-                description: If set, old Releases and their approvals are deleted. They stay in status.history.
+                description: 'Deletes old Releases and their approvals. They stay in `status.history`. See docs/airlock-operations.md#history-and-retention. Default: keep all.'
                 properties:
                   keep:
-                    description: How many Releases of each channel are kept, besides those that run or that a rollback needs.
+                    description: How many Releases of each channel are kept, besides those that are running or that a rollback needs.
                     format: int32
                     maximum: 10000
                     minimum: 1
@@ -511,24 +511,24 @@ spec:
                 - keep
                 type: object
               signatures:
-                description: Trusted cosign keys and keyless identities. An image is verified if one that is listed for its repository signed it.
+                description: 'The trusted cosign keys and keyless identities. An image is verified if a signer that is listed for its repository signed it. Each entry needs exactly one of `publicKey`, `keyless` and `unsigned: true`. See docs/airlock-signatures.md.'
                 items:
                   properties:
                     keyless:
-                      description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                      description: The identity in a keyless Sigstore signature. Needs `spec.sigstore.trustedRoot`.
                       properties:
                         issuer:
-                          description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+                          description: The OIDC issuer, such as `https://token.actions.githubusercontent.com`.
                           maxLength: 512
                           minLength: 1
                           type: string
                         sourceRepository:
-                          description: The repository that the build ran for, such as https://github.com/acme/web.
+                          description: The source repository that the build ran for, such as `https://github.com/acme/web`. Required for GitHub Actions.
                           maxLength: 512
                           minLength: 1
                           type: string
                         subject:
-                          description: The certificate's URI or e-mail address, compared whole.
+                          description: The exact URI or e-mail address in the certificate. Set either this or `subjectPattern`.
                           maxLength: 512
                           minLength: 1
                           type: string
@@ -548,18 +548,18 @@ spec:
                         reason: FieldValueRequired
                         rule: has(self.sourceRepository) || !self.issuer.startsWith('https://token.actions.githubusercontent.com')
                     name:
-                      description: A name for the key.
+                      description: A name for the signer.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                       type: string
                     publicKey:
-                      description: An ECDSA or RSA public key in PEM, such as cosign.pub.
+                      description: An ECDSA or RSA public key in PEM, such as `cosign.pub`.
                       maxLength: 4096
                       minLength: 1
                       type: string
                     repositories:
-                      description: 'The repositories that the key signs for, without the registry''s host: acme/web, acme/* for those directly below acme, acme/** for all below it.'
+                      description: The repositories that this entry applies to, without the registry's host. `acme/web` is one repository, `acme/*` matches those directly below `acme`, and `acme/**` matches all below it.
                       items:
                         maxLength: 253
                         minLength: 1
@@ -570,13 +570,13 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     signatureRepository:
-                      description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                      description: Another repository of the same registry that stores this signer's signatures and attestations, like `COSIGN_REPOSITORY`.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
                       type: string
                     unsigned:
-                      description: The supplier does not sign these repositories. Their images are pinned by digest, and approvers sign that.
+                      description: Declares that the supplier does not sign these repositories. Their images are pinned by digest, and approvers must accept that they are unsigned. `repositories` may then have no wildcard.
                       type: boolean
                   required:
                   - name
@@ -595,10 +595,10 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               sigstore:
-                description: What keyless signatures are verified against, offline.
+                description: The Sigstore trust root that verifies keyless signatures offline. Required if any signer is `keyless`.
                 properties:
                   trustedRoot:
-                    description: The content of a trusted_root.json.
+                    description: The content of Sigstore's `trusted_root.json`.
                     maxLength: 262144
                     minLength: 1
                     type: string
@@ -606,17 +606,17 @@ spec:
                 - trustedRoot
                 type: object
               source:
-                description: What the receiver copies into the quarantine. Changing it keeps approvals valid, except for a chart's review settings.
+                description: What the receiver copies into the quarantine. Needs `quarantine`. A change keeps approvals valid, unless it changes how a chart is rendered for review. See docs/airlock-reception.md.
                 properties:
                   channels:
-                    description: A release is the same version on each image of a channel.
+                    description: The channels to receive. A release of a channel consists of the same version of each of its images.
                     items:
                       properties:
                         chart:
-                          description: The Helm chart of each release. Its tags are the channel's versions.
+                          description: The Helm chart of each release. Its tags are the channel's versions. See docs/airlock-chart-review.md.
                           properties:
                             apiVersions:
-                              description: Further APIs that the chart sees in .Capabilities, such as monitoring.coreos.com/v1.
+                              description: Further APIs that the chart sees in `.Capabilities`, such as `monitoring.coreos.com/v1`.
                               items:
                                 maxLength: 320
                                 pattern: ^[a-z0-9][A-Za-z0-9./-]*$
@@ -625,18 +625,18 @@ spec:
                               type: array
                               x-kubernetes-list-type: set
                             releaseName:
-                              description: The Helm release name that approvers render it with. The chart's name if unset.
+                              description: 'The Helm release name that approvers render the chart with. Default: the chart''s name.'
                               maxLength: 53
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                               type: string
                             repository:
-                              description: Its repository, without the registry's host, such as acme/charts/web.
+                              description: The chart's repository, without the registry's host, such as `acme/charts/web`.
                               maxLength: 253
                               minLength: 1
                               pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
                               type: string
                             values:
-                              description: The values that approvers render it with. A change needs new approvals.
+                              description: The Helm values that approvers render the chart with. A change needs new approvals.
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                           required:
@@ -653,19 +653,19 @@ spec:
                                 pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                                 type: string
                               repository:
-                                description: Its repository, without the registry's host, such as acme/web.
+                                description: The image's repository, without the registry's host, such as `acme/web`.
                                 maxLength: 253
                                 minLength: 1
                                 pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
                                 type: string
                               tagFrom:
-                                description: With a chart, whether the image's tag is the chart's version or its appVersion. version if unset.
+                                description: 'With a chart, whether the image''s tag is the chart''s `version` or its `appVersion`. Default: `version`.'
                                 enum:
                                 - version
                                 - appVersion
                                 type: string
                               tagPattern:
-                                description: Replaces the channel's tagPattern for this image.
+                                description: Replaces the channel's `tagPattern` for this image.
                                 maxLength: 512
                                 minLength: 1
                                 type: string
@@ -680,18 +680,18 @@ spec:
                           - name
                           x-kubernetes-list-type: map
                         name:
-                          description: The channel of its Releases.
+                          description: The channel's name in its Releases.
                           maxLength: 63
                           minLength: 1
                           pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                           type: string
                         tagPattern:
-                          description: A regular expression (RE2) for whole tags, such as (\d+\.\d+)-alpine. Its first group is the version, and an optional second one a revision number. If unset, tags like 2.4.1 and v2.4.1 are versions.
+                          description: 'A regular expression (RE2) that matches whole tags, such as `(\d+\.\d+)-alpine`. Its first group is the version, and an optional second group is a revision number. See docs/airlock-reception.md#tag-patterns. Default: tags like `2.4.1` and `v2.4.1`.'
                           maxLength: 512
                           minLength: 1
                           type: string
                         versions:
-                          description: Which versions are received, such as ">=2.0.0 <3", "^2.4" or "2.x || 3.x". All if unset. Pre-releases match only a range that names a pre-release.
+                          description: 'The range of versions to receive, such as `>=2.0.0 <3`, `^2.4` or `2.x || 3.x`. A pre-release matches only a range that names a pre-release. Default: all.'
                           maxLength: 200
                           pattern: ^ *(((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)?([ ,]+| *\|\| *))*((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)? *$
                           type: string
@@ -706,7 +706,7 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                   every:
-                    description: How often the registry is polled. 10m if unset.
+                    description: 'How often the supplier''s registry is polled. Default: `10m`.'
                     maxLength: 40
                     pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                     type: string
@@ -714,11 +714,11 @@ spec:
                     description: The supplier's registry. Omit it if releases arrive only in archives (air gap).
                     properties:
                       ca:
-                        description: CA certificates in PEM that verify its certificate. The system's if unset.
+                        description: 'CA certificates in PEM that verify the registry''s certificate. Default: the system''s CAs.'
                         maxLength: 65536
                         type: string
                       host:
-                        description: Its host, with the port if it is not 443.
+                        description: The registry's host, with the port if it is not 443.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?$
@@ -735,15 +735,15 @@ spec:
                 - channels
                 type: object
               waves:
-                description: The order in which workloads are updated. A workload belongs to the first wave whose selectors match it; one that none matches is not updated.
+                description: The order in which workloads are updated. A workload belongs to the first wave whose selectors match it. A workload that matches no wave is not updated. Each wave needs `selector`, `namespaceSelector` or both.
                 items:
                   properties:
                     allowNoPods:
-                      description: The wave passes although no pod ran the release. For CronJobs, and workloads that scale to zero.
+                      description: 'Lets the wave pass although no pod ran the release. Use it for CronJobs, and for workloads that scale to zero. Default: `false`.'
                       type: boolean
                     failAfter:
                       default: 10m
-                      description: How long a workload may stay unready with the new images before the wave is broken.
+                      description: How long a workload may stay unready with the new images before it counts as failed.
                       maxLength: 40
                       pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                       type: string
@@ -751,7 +751,7 @@ spec:
                       - message: must be longer than 0s
                         rule: duration(self) > duration('0s')
                     gates:
-                      description: 'Metric checks: Prometheus queries run while the wave soaks. Soak time counts only while all pass. An unknown result does not pass.'
+                      description: 'Metric checks: Prometheus queries that run while the wave soaks. Soak time counts only while all of them pass. An unknown result does not pass. See docs/airlock-services.md#metric-checks.'
                       items:
                         properties:
                           every:
@@ -777,13 +777,13 @@ spec:
                             pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                             type: string
                           prometheus:
-                            description: An instant query, and the bounds for its single value.
+                            description: An instant query, and the bounds for its value. Set `below`, `above` or both.
                             properties:
                               above:
                                 description: The value must be greater than this.
                                 type: number
                               address:
-                                description: The Prometheus URL, with its path prefix if any. Its certificate is verified with spec.ca.
+                                description: The Prometheus URL, with its path prefix if it has one. `spec.ca` verifies its certificate.
                                 maxLength: 1024
                                 minLength: 1
                                 type: string
@@ -791,7 +791,7 @@ spec:
                                 - message: must be like https://prometheus.monitoring:9090
                                   rule: self.matches('^https?://[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?(:[0-9]{1,5})?([/?][!$-~]*)?$')
                               allowPlainHTTP:
-                                description: Allows an http:// address. The connection is then neither encrypted nor authenticated, and carries no token.
+                                description: 'Allows an `http://` address. The connection is then neither encrypted nor authenticated, and carries no bearer token. Default: `false`.'
                                 type: boolean
                               below:
                                 description: The value must be less than this.
@@ -801,11 +801,11 @@ spec:
                                   maxLength: 512
                                   pattern: ^[!-~]([ -~]*[!-~])?$
                                   type: string
-                                description: 'HTTP headers sent with the query, such as X-Scope-OrgID for a tenant of Mimir. Not for credentials: anyone who can read the Airlock sees them.'
+                                description: 'HTTP headers to send with the query, such as `X-Scope-OrgID` for a Mimir tenant. Do not put credentials here: anyone who can read the Airlock sees them.'
                                 maxProperties: 8
                                 type: object
                               query:
-                                description: In PromQL, with one series or a scalar as its result, such as sum(rate(http_errors_total[5m])). Inside a quoted string, the words channel, wave and version in double braces are replaced with those of the release.
+                                description: A PromQL query that returns one series or a scalar, such as `sum(rate(http_errors_total[5m]))`. Inside a quoted string, the words `channel`, `wave` and `version` in double braces are replaced with the release's values.
                                 maxLength: 4096
                                 minLength: 1
                                 type: string
@@ -814,10 +814,10 @@ spec:
                             - query
                             type: object
                             x-kubernetes-validations:
-                            - message: 'needs below or above, or both: what the value has to be'
+                            - message: needs below or above, or both
                               rule: has(self.below) || has(self.above)
                             - fieldPath: .above
-                              message: 'must be less than below: no value is both'
+                              message: must be less than below, or no value can pass
                               rule: '!has(self.below) || !has(self.above) || self.above < self.below'
                             - fieldPath: .address
                               message: 'must be like https://HOST:PORT; for http://, set allowPlainHTTP: true'
@@ -832,14 +832,14 @@ spec:
                       - name
                       x-kubernetes-list-type: map
                     maxFailures:
-                      description: 'In how many namespaces of the wave the release may fail: a number, or a percentage (rounded down). Within this budget a failing workload rolls back alone. 0 if unset.'
+                      description: 'In how many namespaces the release may fail: a number, or a percentage of the namespaces with workloads in the wave, rounded down. At most 1,000 count. Within this budget, only the failing workload rolls back. See docs/airlock.md#failures-and-rollback. Default: `0`.'
                       maximum: 10000
                       minimum: 0
                       pattern: ^(100|[1-9]?[0-9])%$
                       x-kubernetes-int-or-string: true
                     maxUnavailable:
                       default: 1
-                      description: 'How many workloads of the wave may be unavailable because of the update: a number, or a percentage (rounded down, at least 1).'
+                      description: 'How many of the wave''s workloads are updated at a time: a number, or a percentage such as `25%`. A percentage is rounded down, to at least 1.'
                       maximum: 10000
                       minimum: 1
                       pattern: ^(100|[1-9][0-9]?)%$
@@ -851,16 +851,19 @@ spec:
                       pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                       type: string
                     namespaceSelector:
-                      description: Selects namespaces by their labels. The API server can enforce such a wave, because tenants do not label namespaces.
+                      description: Selects namespaces by their labels. The API server can enforce such a wave, because tenants cannot label namespaces. See docs/airlock.md#enforcement-at-admission.
                       properties:
                         matchExpressions:
+                          description: Further label requirements, all of which an object must meet.
                           items:
                             properties:
                               key:
+                                description: The label's key.
                                 maxLength: 317
                                 minLength: 1
                                 type: string
                               operator:
+                                description: How the label relates to the values.
                                 enum:
                                 - In
                                 - NotIn
@@ -868,6 +871,7 @@ spec:
                                 - DoesNotExist
                                 type: string
                               values:
+                                description: The label's values, for `In` and `NotIn`.
                                 items:
                                   maxLength: 63
                                   type: string
@@ -885,21 +889,25 @@ spec:
                           additionalProperties:
                             maxLength: 63
                             type: string
+                          description: Labels that an object must have.
                           maxProperties: 20
                           type: object
                       type: object
                       x-kubernetes-map-type: atomic
                     selector:
-                      description: Selects workloads by their labels; an empty one selects all.
+                      description: Selects workloads by their labels. An empty selector selects all.
                       properties:
                         matchExpressions:
+                          description: Further label requirements, all of which an object must meet.
                           items:
                             properties:
                               key:
+                                description: The label's key.
                                 maxLength: 317
                                 minLength: 1
                                 type: string
                               operator:
+                                description: How the label relates to the values.
                                 enum:
                                 - In
                                 - NotIn
@@ -907,6 +915,7 @@ spec:
                                 - DoesNotExist
                                 type: string
                               values:
+                                description: The label's values, for `In` and `NotIn`.
                                 items:
                                   maxLength: 63
                                   type: string
@@ -924,6 +933,7 @@ spec:
                           additionalProperties:
                             maxLength: 63
                             type: string
+                          description: Labels that an object must have.
                           maxProperties: 20
                           type: object
                       type: object
@@ -935,11 +945,11 @@ spec:
                       pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                       type: string
                     windows:
-                      description: Maintenance windows of this wave, instead of spec.windows.
+                      description: 'The maintenance windows of this wave. Default: `spec.windows`.'
                       items:
                         properties:
                           days:
-                            description: The days on which the window opens. Every day if unset.
+                            description: 'The days on which the window opens. Default: every day.'
                             items:
                               enum:
                               - Mon
@@ -955,15 +965,15 @@ spec:
                             type: array
                             x-kubernetes-list-type: set
                           end:
-                            description: When it closes. A time that is not after start is on the next day.
+                            description: When the window closes. A time that is not after `start` is on the next day.
                             pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
                             type: string
                           start:
-                            description: When it opens, such as "22:00".
+                            description: When the window opens, such as `"22:00"`.
                             pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
                             type: string
                           timeZone:
-                            description: An IANA time zone, such as Europe/Paris.
+                            description: An IANA time zone, such as `Europe/Paris`.
                             pattern: ^[A-Z][A-Za-z0-9_+-]{0,20}(/[A-Za-z0-9_+-]{1,20}){0,2}$
                             type: string
                         required:
@@ -988,11 +998,11 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               windows:
-                description: Maintenance windows. Workloads are updated only while one is open. Rollbacks ignore them.
+                description: 'Maintenance windows. Workloads are updated only while one is open. Rollbacks ignore them. See docs/airlock-operations.md#maintenance-windows. Default: always open.'
                 items:
                   properties:
                     days:
-                      description: The days on which the window opens. Every day if unset.
+                      description: 'The days on which the window opens. Default: every day.'
                       items:
                         enum:
                         - Mon
@@ -1008,15 +1018,15 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     end:
-                      description: When it closes. A time that is not after start is on the next day.
+                      description: When the window closes. A time that is not after `start` is on the next day.
                       pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
                       type: string
                     start:
-                      description: When it opens, such as "22:00".
+                      description: When the window opens, such as `"22:00"`.
                       pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
                       type: string
                     timeZone:
-                      description: An IANA time zone, such as Europe/Paris.
+                      description: An IANA time zone, such as `Europe/Paris`.
                       pattern: ^[A-Z][A-Za-z0-9_+-]{0,20}(/[A-Za-z0-9_+-]{1,20}){0,2}$
                       type: string
                   required:
@@ -1041,7 +1051,7 @@ spec:
               reason: FieldValueRequired
               rule: has(self.quarantine) || !(has(self.source) || has(self.evidence))
             - fieldPath: .quarantine.registry.prefix
-              message: is needed where the quarantine is in the region's own registry; name a project that nodes cannot pull from
+              message: is needed if the quarantine is in the region's own registry; name a project that nodes cannot pull from
               reason: FieldValueRequired
               rule: '!has(self.quarantine) || has(self.quarantine.registry.prefix) || self.quarantine.registry.host != self.registry.host'
             - fieldPath: .sigstore
@@ -1083,7 +1093,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is true.
                       enum:
                       - 'True'
                       - 'False'
@@ -1111,7 +1121,7 @@ spec:
                 items:
                   properties:
                     approvals:
-                      description: Who approved the release, and when. It does not change after the rollout has ended.
+                      description: Whose approvals count, and when they arrived. The list does not change after the rollout has ended.
                       items:
                         properties:
                           at:
@@ -1119,7 +1129,7 @@ spec:
                             format: date-time
                             type: string
                           key:
-                            description: The id of the approver's key.
+                            description: The ID of the approver's key.
                             type: string
                           name:
                             description: The approver's name in the Airlock.
@@ -1135,44 +1145,44 @@ spec:
                       format: int32
                       type: integer
                     channel:
-                      description: Its channel.
+                      description: The Release's channel.
                       type: string
                     images:
-                      description: Its images, as name=repository@digest.
+                      description: The Release's images, as `name=repository@digest`.
                       items:
                         type: string
                       type: array
                       x-kubernetes-list-type: atomic
                     keys:
-                      description: The keys that verified its images, as name=id.
+                      description: The keys that verified the Release's images, as `name=id`.
                       items:
                         type: string
                       type: array
                       x-kubernetes-list-type: atomic
                     message:
-                      description: Why.
+                      description: Explains why the Release ended in that state.
                       type: string
                     release:
                       description: The Release's name.
                       type: string
                     since:
-                      description: When it ended.
+                      description: When the Release reached that state.
                       format: date-time
                       type: string
                     state:
-                      description: How it ended.
+                      description: The Release's final state.
                       type: string
                     staysOut:
-                      description: A Release of this version that is created again starts as aborted.
+                      description: If true, a recreated Release of this version starts as aborted.
                       type: boolean
                     uid:
-                      description: Its uid.
+                      description: The Release's UID.
                       type: string
                     urgent:
                       description: The reason that approvers signed for an urgent release.
                       type: string
                     version:
-                      description: Its version.
+                      description: The Release's version.
                       type: string
                   required:
                   - release
@@ -1184,7 +1194,7 @@ spec:
                 x-kubernetes-list-type: atomic
               observedGeneration:
                 default: -1
-                description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+                description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
               reception:
@@ -1199,11 +1209,11 @@ spec:
                       items:
                         properties:
                           message:
-                            description: Why, in words.
+                            description: Explains what could not be received, and why.
                             maxLength: 1024
                             type: string
                           reason:
-                            description: Why, as one CamelCase word.
+                            description: The cause, as one CamelCase word.
                             maxLength: 63
                             pattern: ^[A-Z][A-Za-z]*$
                             type: string
@@ -1219,7 +1229,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                   type: object
-                description: What the receiver reports, by channel. The condition Receiving sums it up.
+                description: The receiver's report for each channel. The condition `Receiving` summarizes it.
                 maxProperties: 200
                 type: object
             type: object

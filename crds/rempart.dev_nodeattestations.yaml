@@ -64,29 +64,29 @@ spec:
             description: The node, and the signed statement about it.
             properties:
               envelope:
-                description: A DSSE envelope (secure-systems-lab/dsse) with an in-toto statement in it.
+                description: A DSSE envelope that contains an in-toto statement.
                 properties:
                   payload:
-                    description: The statement, in base64.
+                    description: The statement in base64, at most 24 KiB when decoded. See crds/nodeattestation.md#statement-format.
                     maxLength: 32768
                     minLength: 4
                     pattern: ^[A-Za-z0-9+/_-]+={0,2}$
                     type: string
                   payloadType:
-                    description: What the payload is.
+                    description: The payload's media type.
                     enum:
                     - application/vnd.in-toto+json
                     type: string
                   signatures:
-                    description: One per signing key.
+                    description: One signature for each signing key.
                     items:
                       properties:
                         keyid:
-                          description: A hint at the signing key. Verification ignores it.
+                          description: 'The SHA-256 of the signing key''s DER SubjectPublicKeyInfo, in hex. It is only a hint: verification ignores it.'
                           maxLength: 256
                           type: string
                         sig:
-                          description: The signature, in base64.
+                          description: The signature in base64, at most 1,024 bytes when decoded.
                           maxLength: 1368
                           minLength: 4
                           pattern: ^[A-Za-z0-9+/_-]+={0,2}$
@@ -104,7 +104,7 @@ spec:
                 - signatures
                 type: object
               nodeName:
-                description: The node that it is for. The signed statement names it too.
+                description: The name of the attested node, as in the signed statement.
                 maxLength: 253
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -119,7 +119,7 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: Written only by the operator, which preserves conditions of other types.
+            description: Written only by the operator, which preserves conditions of other types. The fields copied from the statement are omitted until enough authorities have signed it for this node.
             properties:
               authorities:
                 description: The authorities with a valid signature, as named in the region.
@@ -158,7 +158,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is true.
                       enum:
                       - 'True'
                       - 'False'
@@ -189,7 +189,7 @@ spec:
                 format: date-time
                 type: string
               host:
-                description: Who hosts it, by legal name.
+                description: The hosting company's legal name.
                 type: string
               issuedAt:
                 description: When the statement was issued.
@@ -197,24 +197,24 @@ spec:
                 type: string
               observedGeneration:
                 default: -1
-                description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+                description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
               pue:
-                description: The site's power usage effectiveness, as the authorities declare it.
+                description: The site's power usage effectiveness (PUE), as the authorities declare it.
                 type: number
               renewablePercent:
                 description: The site's share of renewable energy, as the authorities declare it.
                 type: number
               reportingYear:
-                description: The year that pue and renewablePercent are for.
+                description: The year that `pue` and `renewablePercent` describe.
                 format: int32
                 type: integer
               site:
-                description: Where in that country.
+                description: The site or data center.
                 type: string
               validUntil:
-                description: 'The effective expiry: the earliest of expiresAt, the region''s maxAge, and the expiry of the authority keys that the threshold needs.'
+                description: 'The effective expiry: the earliest of `expiresAt`, the region''s `maxAge`, and the `validUntil` of the authorities that the threshold needs.'
                 format: date-time
                 type: string
             type: object

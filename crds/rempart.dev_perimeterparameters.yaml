@@ -32,7 +32,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: Sets, stored as maps from member to true for constant-time lookups.
+            description: The values that the admission policies read. Each set is a map from its members to `true`, for constant-time lookups.
             properties:
               channels:
                 additionalProperties:
@@ -40,35 +40,35 @@ spec:
                     type: string
                   type: array
                   x-kubernetes-list-type: atomic
-                description: Channels, each with the repositories whose images the operator writes into workloads.
+                description: Maps each channel to the repositories whose images the operator writes into workloads.
                 maxProperties: 20000
                 type: object
                 x-kubernetes-map-type: atomic
               namespaces:
                 additionalProperties:
                   type: boolean
-                description: Names of the region's namespaces.
+                description: The names of the region's namespaces, for rules on cluster-scoped objects that refer to a namespace.
                 maxProperties: 20000
                 type: object
                 x-kubernetes-map-type: atomic
               nodes:
                 additionalProperties:
                   type: boolean
-                description: Names of the region's qualified nodes.
+                description: The names of the region's qualified nodes. During a pause, also those of its lost nodes.
                 maxProperties: 20000
                 type: object
                 x-kubernetes-map-type: atomic
               registries:
                 additionalProperties:
                   type: boolean
-                description: Registries that images may come from.
+                description: The registry hosts that images may come from.
                 maxProperties: 100
                 type: object
                 x-kubernetes-map-type: atomic
               released:
                 additionalProperties:
                   type: boolean
-                description: Digests of the images that are released to the region.
+                description: The digests of the images that are released to the region.
                 maxProperties: 10000
                 type: object
                 x-kubernetes-map-type: atomic
@@ -78,7 +78,7 @@ spec:
                     type: string
                   type: array
                   x-kubernetes-list-type: atomic
-                description: Digests that may not run everywhere, each with its started waves and its releases.
+                description: The digests that may not run in every namespace (RP-304). Each maps to its started waves and its releases.
                 maxProperties: 20000
                 type: object
                 x-kubernetes-map-type: atomic
@@ -88,7 +88,7 @@ spec:
                     type: string
                   type: array
                   x-kubernetes-list-type: atomic
-                description: Namespaces, each with the restricted releases whose pods controllers may replace there.
+                description: Maps each namespace to the restricted releases whose pods controllers may replace there.
                 maxProperties: 20000
                 type: object
                 x-kubernetes-map-type: atomic
@@ -98,7 +98,7 @@ spec:
                     type: string
                   type: array
                   x-kubernetes-list-type: atomic
-                description: Namespaces, each with its wave of each airlock.
+                description: During a rollout, maps each namespace to its wave in each airlock.
                 maxProperties: 20000
                 type: object
                 x-kubernetes-map-type: atomic

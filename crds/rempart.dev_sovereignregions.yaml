@@ -65,13 +65,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: Which nodes are in the region.
+            description: Which nodes are in the region, and the admission rules for its namespaces.
             properties:
               access:
-                description: Restricts access beyond RBAC. An empty list leaves it to RBAC, except that without admins only system:masters may write the stores named in keys.allowedStores.
+                description: Restricts access beyond RBAC. Write each identity as `group:<name>` or `user:<name>`. If a list is empty, RBAC alone decides.
                 properties:
                   admins:
-                    description: Who may move namespaces in and out of the region, and change the region, as group:<name> or user:<name>.
+                    description: Who may change the region, and move namespaces in or out of it, as `group:<name>` or `user:<name>`. Without admins, only `system:masters` may write the stores in `keys.allowedStores`.
                     items:
                       maxLength: 253
                       minLength: 6
@@ -81,7 +81,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   exec:
-                    description: Who may exec, attach, forward ports and use the API server's proxy, and add ephemeral containers. The entry nobody matches no one, so [nobody] denies everyone.
+                    description: Who may exec, attach, port-forward, add ephemeral containers, and use the API server's proxy to pods and Services. `[nobody]` denies everyone, including cluster admins.
                     items:
                       maxLength: 253
                       minLength: 6
@@ -91,18 +91,18 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   identity:
-                    description: Requires a login from a listed issuer for writes and exec in the region's namespaces, and limits the service account tokens that can be requested there. Admission cannot see reads.
+                    description: 'Requires a login from a listed OIDC issuer for writes and exec in the region''s namespaces. It also limits the lifetime of service account tokens that are requested there. Admission does not see reads. See docs/identity.md. Default: any login.'
                     properties:
                       enforcement:
                         default: Audit
-                        description: The mode of the identity rules. It does not follow spec.enforcement.
+                        description: The enforcement mode of the identity rules. It is independent of `spec.enforcement`.
                         enum:
                         - Audit
                         - Warn
                         - Enforce
                         type: string
                       except:
-                        description: Break-glass accounts and controllers that need no login, as group:<name> or user:<name>. The group system:masters is not excepted unless it is listed.
+                        description: Break-glass accounts and controllers that need no login from an issuer, as `group:<name>` or `user:<name>`. `system:masters` is exempt only if you list it.
                         items:
                           maxLength: 253
                           minLength: 6
@@ -115,16 +115,16 @@ spec:
                         type: array
                         x-kubernetes-list-type: set
                       issuers:
-                        description: The identity providers that people log in with.
+                        description: The OIDC identity providers that people log in with.
                         items:
                           properties:
                             clientID:
-                              description: The tokens' audience, for kubectl rempart identity config; kubernetes if unset.
+                              description: 'The audience of the issuer''s tokens, for `kubectl rempart identity config`. Default: `kubernetes`.'
                               maxLength: 253
                               pattern: ^[!-~]+$
                               type: string
                             groupsClaim:
-                              description: The claim with the user's groups, for that command; groups if unset.
+                              description: 'The claim with the user''s groups, for `kubectl rempart identity config`. Default: `groups`.'
                               maxLength: 253
                               pattern: ^[!-~]+$
                               type: string
@@ -143,7 +143,7 @@ spec:
                                 minItems: 1
                                 type: array
                                 x-kubernetes-list-type: set
-                              description: A login needs one of the listed values for each key of its userInfo.extra, such as rempart.dev/amr. If unset, it needs a token with a jti claim.
+                              description: Requirements on a login, such as MFA. Each key is a key of `userInfo.extra`, such as `rempart.dev/amr`, and the login needs one of its listed values. Without this field, a login needs a token with a `jti` claim.
                               maxProperties: 3
                               minProperties: 1
                               type: object
@@ -151,17 +151,17 @@ spec:
                               - message: write each key like rempart.dev/amr, in at most 63 characters
                                 rule: self.all(key, size(key) <= 63 && key.matches('^[a-z0-9.-]+/[a-z0-9._-]+$'))
                             url:
-                              description: The tokens' iss claim. A login whose extra rempart.dev/iss differs is denied.
+                              description: The issuer's `https://` URL, as in the claim `iss`. A login whose extra `rempart.dev/iss` differs is denied.
                               maxLength: 253
                               pattern: ^https://[!-~]+$
                               type: string
                             usernameClaim:
-                              description: The claim with the user's name, for that command; sub if unset.
+                              description: 'The claim with the user''s name, for `kubectl rempart identity config`. Default: `sub`.'
                               maxLength: 253
                               pattern: ^[!-~]+$
                               type: string
                             usernamePrefix:
-                              description: What the API server puts before the names of this issuer's users.
+                              description: The prefix that the API server adds to the names of this issuer's users, such as `acme:`. It must not overlap another issuer's prefix, or `system:`.
                               maxLength: 253
                               pattern: ^[!-~]+$
                               type: string
@@ -183,7 +183,7 @@ spec:
                           rule: self.all(a, self.all(b, a.name == b.name || !a.usernamePrefix.startsWith(b.usernamePrefix)))
                       maxTokenDuration:
                         default: 1h
-                        description: The longest life of a requested service account token, from 10m to 24h.
+                        description: The longest lifetime of a requested service account token, from `10m` to `24h`.
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
@@ -191,7 +191,7 @@ spec:
                         - message: must be a duration from 10m to 24h, like 1h
                           rule: duration(self) >= duration('10m') && duration(self) <= duration('24h')
                       supportIssuer:
-                        description: The issuer that support staff must come from. Approvers must then come from another.
+                        description: The name of the issuer that support staff must log in with. Approvers must then use another issuer.
                         maxLength: 63
                         type: string
                     required:
@@ -202,7 +202,7 @@ spec:
                       message: must name one of at least two issuers
                       rule: '!has(self.supportIssuer) || size(self.issuers) > 1 && self.issuers.exists(one, one.name == self.supportIssuer)'
                   nodeIdentity:
-                    description: Who may change the location and provider ID of a node in the region, and must confirm the location that a joining node reports.
+                    description: Who may change the location labels, profile-required labels and provider ID of the region's nodes, and confirm the location of a new node. List your cloud controller manager, which sets these after a node joins. It is `user:system:serviceaccount:kube-system:cloud-controller-manager`, unless your provider names it differently. See crds/sovereignregion.md#untrusted-kubelets.
                     items:
                       maxLength: 253
                       minLength: 6
@@ -212,7 +212,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   nodeProxy:
-                    description: Who may use nodes/proxy on the region's nodes, which reaches every pod there. The kubelet's metrics and stats paths stay open. The entry nobody matches no one, so [nobody] denies everyone.
+                    description: Who may use `nodes/proxy` on the region's qualified nodes, which reaches every pod there. `[nobody]` denies everyone. The kubelet's paths `/metrics`, `/metrics/{cadvisor,probes,resource,slis}` and `/stats/summary` stay open.
                     items:
                       maxLength: 253
                       minLength: 6
@@ -222,10 +222,10 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   support:
-                    description: Allows time-limited support access that a tenant approves, see SupportAccess. Its rules deny in every enforcement mode. If unset, no support account can be created, and none gets a token.
+                    description: Allows time-limited support access that a tenant approves. Its rules deny in every enforcement mode. Without it, no support account can be created or get a token. See crds/supportaccess.md.
                     properties:
                       approvers:
-                        description: Who may approve support access, where RBAC also allows it. Staff can never approve.
+                        description: Who may approve support access, if RBAC also allows it. Staff can never approve.
                         items:
                           maxLength: 253
                           minLength: 6
@@ -237,7 +237,7 @@ spec:
                         x-kubernetes-list-type: set
                       maxDuration:
                         default: 8h
-                        description: The longest time from an approval to its end, from 15m to 168h.
+                        description: The longest time from an approval to the end of the access, from `15m` to `168h`.
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
@@ -245,7 +245,7 @@ spec:
                         - message: must be a duration from 15m to 168h, like 8h
                           rule: duration(self) >= duration('15m') && duration(self) <= duration('168h')
                       staff:
-                        description: Who may request tokens of a support account, as group:<name> or user:<name>.
+                        description: Who may request service account tokens of a support account, as `group:<name>` or `user:<name>`.
                         items:
                           maxLength: 253
                           minLength: 6
@@ -261,19 +261,19 @@ spec:
                     type: object
                 type: object
               country:
-                description: The country that the region's nodes must be in, as an ISO 3166-1 alpha-2 code.
+                description: 'The country that the region''s nodes must be in: an ISO 3166-1 alpha-2 code in upper case, such as `FR`. With a wrong code, no node qualifies.'
                 pattern: ^[A-Z]{2}$
                 type: string
               enforcement:
                 default: Audit
-                description: What the API server does with requests that violate the region's rules. Audit records them in the audit log, Warn also warns the client, Enforce denies them. TenantWorkloads are placed, and moved off lost nodes, in every mode.
+                description: What the API server does with a request that violates a rule. `Audit` records it in the API server audit log, `Warn` also warns the client, and `Enforce` denies it. In every mode, TenantWorkloads run only in the region and are evicted from lost nodes.
                 enum:
                 - Audit
                 - Warn
                 - Enforce
                 type: string
               exemptNamespaces:
-                description: Namespaces exempt from all rules, besides kube-system and Rempart's own.
+                description: Namespaces that are exempt from the rules, besides `kube-system` and Rempart's own. With `access.support`, support tokens still expire there (RP-710).
                 items:
                   maxLength: 253
                   minLength: 1
@@ -283,32 +283,32 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               helmRevision:
-                description: Set by Rempart's chart. An update that lowers it is a helm rollback, which may remove allow-lists without naming them in unrestricted.
+                description: Set by Rempart's chart. An update that lowers it is a `helm rollback`, which may remove allow-lists without naming them in `unrestricted`.
                 format: int32
                 minimum: 1
                 type: integer
               hosting:
-                description: Where the nodes are, and what happens when one leaves.
+                description: Where the nodes are hosted, and what happens when a node stops qualifying. Set `profile`, `locations` or both.
                 properties:
                   attestation:
-                    description: Who may sign statements of where a node is hosted; see NodeAttestation.
+                    description: Who may sign NodeAttestations, which state where a node is hosted. See crds/sovereignregion.md#attestation.
                     properties:
                       authorities:
-                        description: Who may attest. Each has a key of its own.
+                        description: Who may sign attestations. Each authority needs a different name and key. Needed if `required` is true.
                         items:
                           properties:
                             name:
-                              description: The authority's name in messages.
+                              description: The authority's name in messages. It may have letters, digits, `-`, `_` and `.`.
                               maxLength: 63
                               minLength: 1
                               pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                               type: string
                             publicKey:
-                              description: 'Its public key in PEM: Ed25519, ECDSA P-256 or P-384, or RSA of 2048 to 8192 bits, whose signatures are RSA-PSS with SHA-256.'
+                              description: 'The authority''s public key in PEM: Ed25519, ECDSA P-256 or P-384, or RSA of 2048 to 8192 bits. RSA signatures use PSS with SHA-256.'
                               maxLength: 4096
                               type: string
                             validUntil:
-                              description: After this time its signatures are invalid, even earlier ones.
+                              description: After this time, none of the authority's signatures count, including earlier ones.
                               format: date-time
                               maxLength: 64
                               type: string
@@ -328,7 +328,7 @@ spec:
                         - name
                         x-kubernetes-list-type: map
                       maxAge:
-                        description: How long after its issue an attestation is valid at most, such as 720h. If unset, only its own expiry applies.
+                        description: 'How long after `issuedAt` an attestation stays valid, unless it expires earlier. Must be greater than zero, such as `720h`. Default: no limit.'
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
@@ -348,19 +348,19 @@ spec:
                         type: integer
                     type: object
                     x-kubernetes-validations:
-                    - message: where attestations are required, authorities must be named, at least as many as threshold says
+                    - message: required attestations need authorities; list at least as many as threshold
                       reason: FieldValueInvalid
                       rule: 'has(self.authorities) ? self.threshold <= size(self.authorities) : !self.required'
                   locations:
-                    description: Where nodes may be. A node qualifies if its region and zone labels equal a location in the region's country and its provider ID matches the pattern, if any. With a profile, a node must match both. Listing an unconfirmed location of the profile here confirms it.
+                    description: The allowed node locations. A node qualifies if it matches a location in the region's country. With a profile, it must match the profile too. Listing an unconfirmed location of the profile here confirms it.
                     items:
                       properties:
                         country:
-                          description: The location's country, as an ISO 3166-1 alpha-2 code.
+                          description: The location's country, as an ISO 3166-1 alpha-2 code. If it differs from `spec.country`, the location's nodes do not qualify.
                           pattern: ^[A-Z]{2}$
                           type: string
                         providerIDPattern:
-                          description: A regular expression (RE2) searched in the node's spec.providerID; anchor it with ^ and $. If unset, the provider ID is not checked.
+                          description: 'A regular expression (RE2) that must match part of the node''s `spec.providerID`. Anchor it with `^` and `$`. Default: any provider ID.'
                           maxLength: 512
                           minLength: 1
                           type: string
@@ -368,13 +368,13 @@ spec:
                           - message: must be a regular expression in RE2's syntax
                             rule: '''''.matches(self) ? true : true'
                         region:
-                          description: The value that a node's label topology.kubernetes.io/region must have.
+                          description: The exact, case-sensitive value of the node label `topology.kubernetes.io/region`.
                           maxLength: 63
                           minLength: 1
                           pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                           type: string
                         zones:
-                          description: The values that a node's label topology.kubernetes.io/zone may have.
+                          description: The allowed values of the node label `topology.kubernetes.io/zone`, matched exactly.
                           items:
                             maxLength: 63
                             minLength: 1
@@ -398,33 +398,33 @@ spec:
                       action: Evict
                       deadline: 10m
                       gracePeriod: 30s
-                    description: What happens to tenants' pods on a node that is no longer qualified.
+                    description: What happens to tenants' pods on a node that stops qualifying. See crds/sovereignregion.md#node-loss-and-eviction.
                     properties:
                       action:
                         default: Evict
-                        description: Evict moves the pods to qualified nodes. Cordon only blocks new pods; running pods stay.
+                        description: '`Evict` evicts the pods, so that they restart on qualified nodes. `Cordon` only blocks new pods; running pods stay.'
                         enum:
                         - Evict
                         - Cordon
                         type: string
                       confirmedUntil:
-                        description: Confirms the held loss of the nodes that were lost up to this time. Copy it from status.hold.lastLoss, or run kubectl rempart confirm-loss. It has no effect while it is in the future.
+                        description: Confirms a held mass loss, for the nodes that were lost up to this time. Copy it from `status.hold.lastLoss`, or run `kubectl rempart confirm-loss`. A time in the future has no effect.
                         format: date-time
                         type: string
                       deadline:
                         default: 10m
-                        description: How long after the loss PodDisruptionBudgets are honored. Remaining pods are then deleted.
+                        description: How long after the loss of a node evictions respect PodDisruptionBudgets. The remaining pods are then deleted. Must be at least `gracePeriod`.
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
                       gracePeriod:
                         default: 30s
-                        description: How long a node may be unqualified before its pods are evicted, like 30s or 1m30s.
+                        description: How long a node may be unqualified before its pods are evicted.
                         maxLength: 40
                         pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                         type: string
                       holdBelowPercent:
-                        description: A mass loss is held until an admin confirms it, if fewer than this percentage of the region's nodes of the last 24 hours still qualify. Nodes that have moved are never held. 50 if unset; 0 holds nothing.
+                        description: 'If fewer than this percentage of the region''s nodes still qualify, evictions wait until an admin confirms the loss. Nodes that have moved are always evicted. 0 turns this off. See crds/sovereignregion.md#mass-loss. Default: `50`.'
                         format: int32
                         maximum: 100
                         minimum: 0
@@ -436,25 +436,25 @@ spec:
                       reason: FieldValueInvalid
                       rule: duration(self.gracePeriod) <= duration(self.deadline)
                   profile:
-                    description: The HostingProfile of the nodes' provider. A node must match its locations and required labels, and must not be in a region that it refuses.
+                    description: The HostingProfile of your provider. A node must match the profile's locations and required labels, and must not be in a location that the profile refuses. See crds/hostingprofile.md.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
                   taintOutsideNodes:
                     default: false
-                    description: Whether nodes outside every region get the taint rempart.dev/outside with effect NoSchedule.
+                    description: Taints the nodes that are in no region with `rempart.dev/outside=true:NoSchedule`. See crds/sovereignregion.md#node-labels-and-taints.
                     type: boolean
                 type: object
                 x-kubernetes-validations:
-                - message: give locations, or the profile of a hosting system that has them, or both
+                - message: set locations, profile or both
                   reason: FieldValueRequired
                   rule: has(self.locations) || has(self.profile)
               images:
-                description: Which images pods may run. Any if unset.
+                description: 'Which images pods may run. Default: any image.'
                 properties:
                   registries:
-                    description: Allowed registries (registry.example, registry.example:5000) or paths below them (registry.example/team). Any if empty. Docker Hub is docker.io.
+                    description: 'The allowed registries (`registry.example`, `registry.example:5000`), or paths below them (`registry.example/team`). An image name without a registry means `docker.io`. Default: any.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -464,7 +464,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   released:
-                    description: Digests of the images that are released to the region.
+                    description: The digests (`sha256:…`) of images that may run without an Airlock's release.
                     items:
                       maxLength: 71
                       pattern: ^sha256:[0-9a-f]{64}$
@@ -478,14 +478,14 @@ spec:
                     type: boolean
                   requireRelease:
                     default: false
-                    description: Whether an image's digest must be a released one.
+                    description: Whether an image's digest must be listed in `released`, or admitted by an Airlock.
                     type: boolean
                 type: object
               keys:
-                description: Where tenants may read secrets from. Unrestricted if unset.
+                description: 'Which external secret stores and encryption keys tenants may use. Default: any.'
                 properties:
                   allowedKeys:
-                    description: Encryption key IDs allowed in the parameters of the region's storage classes, if externalStores is Deny.
+                    description: 'The encryption key IDs that the parameters of the region''s StorageClasses may name. Applies only with `externalStores: Deny`. Default: none.'
                     items:
                       maxLength: 512
                       minLength: 1
@@ -495,7 +495,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   allowedStores:
-                    description: Names of SecretStores and ClusterSecretStores that tenants may use.
+                    description: 'The names of the SecretStores and ClusterSecretStores that tenants may create and use. Default: none.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -506,17 +506,17 @@ spec:
                     x-kubernetes-list-type: set
                   externalStores:
                     default: Deny
-                    description: Whether External Secrets stores are denied, except those in allowedStores.
+                    description: '`Deny` allows only the External Secrets Operator stores in `allowedStores`. `Allow` allows all.'
                     enum:
                     - Deny
                     - Allow
                     type: string
                   providers:
-                    description: Providers that allowedStores may use, if externalStores is Deny. Any if unset.
+                    description: 'The providers that the stores in `allowedStores` may use. Needs `externalStores: Deny`. See docs/rules.md#secret-store-providers. Default: any.'
                     items:
                       properties:
                         addresses:
-                          description: Allowed store addresses, matched exactly, such as https://vault.example:8200. A store without an address does not match. Any if unset. Only for providers whose address field Rempart knows.
+                          description: 'The allowed store addresses, matched exactly, such as `https://vault.example:8200`. A store without an address does not match. Only for providers whose address field Rempart knows. Default: any.'
                           items:
                             maxLength: 253
                             minLength: 1
@@ -527,7 +527,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: set
                         name:
-                          description: A provider as External Secrets names it in spec.provider, like vault.
+                          description: The provider's name in a store's `spec.provider`, such as `vault`.
                           maxLength: 63
                           pattern: ^[a-z][A-Za-z0-9]{0,62}$
                           type: string
@@ -536,7 +536,7 @@ spec:
                       type: object
                       x-kubernetes-validations:
                       - fieldPath: .addresses
-                        message: 'no single address is known of this provider: leave it out, and its stores may be anywhere'
+                        message: is not supported for this provider; remove addresses, which allows its stores at any address
                         rule: '!has(self.addresses) || self.name in [''akeyless'', ''azurekv'', ''barbican'', ''beyondtrust'', ''beyondtrustworkloadcredentials'', ''chef'', ''conjur'', ''crd'', ''dvls'', ''fortanix'', ''gitlab'', ''infisical'', ''kubernetes'', ''ngrok'', ''onboardbase'', ''onepassword'', ''openBao'', ''ovh'', ''passbolt'', ''passworddepot'', ''pulumi'', ''scaleway'', ''secretserver'', ''senhasegura'', ''vault'', ''webhook'']'
                     maxItems: 20
                     minItems: 1
@@ -547,25 +547,25 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - fieldPath: .providers
-                  message: 'is of the stores of allowedStores, where externalStores is Deny: list those'
+                  message: 'needs externalStores: Deny, and at least one store in allowedStores'
                   rule: '!has(self.providers) || (self.externalStores == ''Deny'' && has(self.allowedStores) && size(self.allowedStores) > 0)'
               language:
                 default: en
-                description: The language of denials, reports, events and the matching conditions.
+                description: The language of denials, reports, events and conditions. Reasons, API server messages and field validation errors stay in English.
                 enum:
                 - en
                 - fr
                 type: string
               namespaceSelector:
-                description: A label selector for the region's namespaces. If unset, those whose label rempart.dev/region names the region.
+                description: 'A label selector for the region''s namespaces. It must not select every namespace. Default: those whose label `rempart.dev/region` has the region''s name.'
                 minProperties: 1
                 properties:
                   matchExpressions:
-                    description: Further label requirements.
+                    description: Further label requirements, all of which a namespace must meet.
                     items:
                       properties:
                         key:
-                          description: A label's key.
+                          description: The label's key.
                           maxLength: 316
                           minLength: 1
                           pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
@@ -579,7 +579,7 @@ spec:
                           - DoesNotExist
                           type: string
                         values:
-                          description: For In and NotIn.
+                          description: The label's values, for `In` and `NotIn`.
                           items:
                             maxLength: 63
                             pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
@@ -612,21 +612,21 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               network:
-                description: Where tenants' Services may send traffic. Unrestricted if unset.
+                description: 'How tenants may expose their pods, and where they may send traffic. Default: no restriction.'
                 properties:
                   allowDefaultLoadBalancer:
-                    description: Whether a LoadBalancer Service may have no class, which selects the cloud provider's own load balancer.
+                    description: 'Whether a LoadBalancer Service may have no class, which selects the cloud provider''s own load balancer. Default: `false`.'
                     type: boolean
                   allowExternalName:
                     default: false
                     description: Whether a Service may be of type ExternalName.
                     type: boolean
                   egress:
-                    description: Where pods may send traffic, besides their own namespace and cluster DNS. If set, in Enforce mode, each of the region's namespaces gets the NetworkPolicy rempart-default-deny.
+                    description: 'Where pods may send traffic, besides their own namespace and cluster DNS. An empty list allows nothing else. In Enforce mode, each of the region''s namespaces gets the NetworkPolicy `rempart-default-deny`. Default: anywhere.'
                     items:
                       properties:
                         cidr:
-                          description: An address range.
+                          description: The allowed address range, without bits beyond its mask.
                           maxLength: 43
                           minLength: 3
                           type: string
@@ -634,11 +634,11 @@ spec:
                           - message: must be a CIDR range like 10.0.0.0/8 or fd00::/8, without bits beyond its mask
                             rule: isCIDR(self) && string(cidr(self).masked()) == self
                         ports:
-                          description: Allowed ports. All if unset.
+                          description: 'The allowed ports. Default: all.'
                           items:
                             properties:
                               endPort:
-                                description: The last port.
+                                description: The last port of a range.
                                 format: int32
                                 maximum: 65535
                                 minimum: 1
@@ -676,7 +676,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   gatewayClasses:
-                    description: Classes that a Gateway may use. Any if unset; an empty list denies all Gateways.
+                    description: 'The classes that a Gateway may use. For Istio''s Gateway, the allowed values of the proxies'' label `istio`. An empty list denies all Gateways. Default: any.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -686,7 +686,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   hosts:
-                    description: Host names that proxies may send to besides Services; *.shop.example stands for all names below shop.example. If given, routes may redirect clients only to these.
+                    description: The host names that proxies may send traffic to, besides Services. `*.shop.example` matches all subdomains. If this is set, routes may redirect clients only to these hosts. See docs/rules.md#add-ons.
                     items:
                       maxLength: 253
                       pattern: ^(\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
@@ -695,7 +695,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   ingressAnnotations:
-                    description: Annotation keys that an Ingress may have although they send traffic elsewhere or call another service, such as nginx.ingress.kubernetes.io/auth-url. Applies if ingressClasses is set.
+                    description: 'Annotation keys that an Ingress may have although they divert traffic or call another server, such as `nginx.ingress.kubernetes.io/auth-url`. Applies only with `ingressClasses`. Default: none.'
                     items:
                       maxLength: 317
                       minLength: 1
@@ -705,7 +705,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   ingressClasses:
-                    description: Classes that an Ingress may use. Any if unset; an empty list denies all Ingresses.
+                    description: 'The classes that an Ingress may use. An empty list denies all Ingresses. Default: any.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -715,7 +715,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   loadBalancerAnnotations:
-                    description: Load balancer annotation keys, such as service.beta.kubernetes.io/…, that a LoadBalancer Service may have. Others are denied.
+                    description: 'The load balancer annotation keys, such as `service.beta.kubernetes.io/…`, that a LoadBalancer Service may have. Default: none.'
                     items:
                       maxLength: 317
                       minLength: 1
@@ -725,7 +725,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   loadBalancerClasses:
-                    description: Classes that a LoadBalancer Service may name.
+                    description: 'The classes that a LoadBalancer Service may use. Default: none.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -735,7 +735,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   podNetworks:
-                    description: Allowed values of the pod annotations k8s.v1.cni.cncf.io/networks and v1.multus-cni.io/default-network, if egress is set. If empty, such pods are denied. Network policies do not apply on these networks. Name them with a namespace that tenants cannot write to.
+                    description: 'The allowed values of the Multus pod annotations `k8s.v1.cni.cncf.io/networks` and `v1.multus-cni.io/default-network`. NetworkPolicies do not apply to these networks, so list only networks in a namespace that tenants cannot write to. Applies only with `egress`. Default: none.'
                     items:
                       maxLength: 512
                       minLength: 1
@@ -745,7 +745,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   ranges:
-                    description: Address ranges allowed for hand-written endpoints and for the address that a LoadBalancer Service requests. Any if empty.
+                    description: 'The addresses that tenant-written endpoints may point to, and that a LoadBalancer Service may request. Default: any.'
                     items:
                       maxLength: 43
                       minLength: 3
@@ -758,10 +758,10 @@ spec:
                     x-kubernetes-list-type: set
                 type: object
               pause:
-                description: An emergency pause, set by kubectl rempart pause. Nothing is evicted or rolled out, most rules only warn, and lost nodes serve as before. The operator removes it when it expires. Do not commit it to Git.
+                description: 'An emergency pause: nothing is evicted or rolled out, most rules only warn, and pods keep running on lost nodes. `kubectl rempart pause` sets it, and the operator removes it when it expires. Keep it out of Git. See docs/emergency.md.'
                 properties:
                   reason:
-                    description: Why, for the status and the report.
+                    description: Why the region is paused. The status and the report show it.
                     maxLength: 256
                     minLength: 1
                     type: string
@@ -770,7 +770,7 @@ spec:
                     format: date-time
                     type: string
                   until:
-                    description: When the pause ends.
+                    description: When the pause ends, at most 7 days after `since`.
                     format: date-time
                     type: string
                 required:
@@ -785,17 +785,17 @@ spec:
                   rule: self.since < self.until && self.until - self.since <= duration('168h')
               podSecurity:
                 default: Restricted
-                description: 'The Pod Security admission level of the region''s namespaces, set through their pod-security.kubernetes.io/ labels: audit in Audit mode, also warn in Warn mode, also enforce in Enforce mode. Unmanaged leaves these labels alone.'
+                description: 'The Pod Security Admission level of the region''s namespaces. The operator sets their `pod-security.kubernetes.io` labels: `audit` in Audit mode, also `warn` in Warn mode, and also `enforce` in Enforce mode. `Unmanaged` leaves these labels alone.'
                 enum:
                 - Restricted
                 - Baseline
                 - Unmanaged
                 type: string
               storage:
-                description: Where tenants' volumes may be. Unrestricted if unset.
+                description: 'Which storage tenants may use. Default: any storage.'
                 properties:
                   classes:
-                    description: Storage classes that a claim may use. Any if empty.
+                    description: 'The StorageClasses that a PersistentVolumeClaim may use. Default: any.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -805,11 +805,11 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   encryptingDrivers:
-                    description: How drivers encrypt, besides the built-in ones. Applies only with requireEncryption.
+                    description: How to recognize encryption for drivers that Rempart does not know. Set either `parameter` and `values`, or `always`. Applies only with `requireEncryption`.
                     items:
                       properties:
                         always:
-                          description: Whether the driver never stores unencrypted data, whatever its parameters.
+                          description: Whether the driver always encrypts, whatever its parameters.
                           type: boolean
                         name:
                           description: The provisioner of a StorageClass, or the name of a CSI driver.
@@ -847,7 +847,7 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                   inlineDrivers:
-                    description: CSI drivers allowed for a pod's inline volumes, if classes is set.
+                    description: 'The CSI drivers that a pod''s inline volumes may use. Applies only with `classes`. Default: none.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -857,7 +857,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   provisioners:
-                    description: Allowed provisioners for StorageClasses of these names, and drivers for their PersistentVolumes. Any if empty.
+                    description: 'The allowed provisioners of the StorageClasses in `classes`, and the allowed drivers of their PersistentVolumes. Needs `classes`. Default: any.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -867,10 +867,10 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   requireEncryption:
-                    description: Whether the listed classes and their volumes must be encrypted. False if unset.
+                    description: 'Whether the StorageClasses in `classes` and their volumes must be encrypted. Needs `classes`. See docs/rules.md#encrypted-volumes. Default: `false`.'
                     type: boolean
                   snapshotClasses:
-                    description: VolumeSnapshotClasses that a VolumeSnapshot may use. Any if unset; an empty list denies all snapshots.
+                    description: 'The allowed VolumeSnapshotClasses and VolumeGroupSnapshotClasses. An empty list denies all snapshots. Default: any.'
                     items:
                       maxLength: 253
                       minLength: 1
@@ -881,38 +881,38 @@ spec:
                     x-kubernetes-list-type: set
                 type: object
                 x-kubernetes-validations:
-                - message: provisioners are of the classes that are listed; list the classes too
+                - message: provisioners applies to the listed classes; list them in classes
                   reason: FieldValueRequired
                   rule: '!has(self.provisioners) || size(self.provisioners) == 0 || (has(self.classes) && size(self.classes) > 0)'
                 - message: requireEncryption applies to the listed classes; list them in classes
                   reason: FieldValueRequired
                   rule: '!has(self.requireEncryption) || !self.requireEncryption || (has(self.classes) && size(self.classes) > 0)'
               tenantKeys:
-                description: TenantKey settings reserved for the region's admins.
+                description: Settings of TenantKeys that only the region's admins control.
                 properties:
                   destructionDelay:
-                    description: The waiting period before a key is destroyed, like 30d or 72h; 21d if unset. Until it ends, the tenant or an admin can cancel.
+                    description: 'The waiting period before a key is destroyed, in whole days (`30d`) or as a duration (`72h`). Until it ends, the tenant or an admin can cancel. See docs/key-destruction.md. Default: `21d`.'
                     maxLength: 40
                     pattern: ^([1-9][0-9]{0,3}d|([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4})$
                     type: string
                   quotas:
-                    description: How much of the HSM a namespace may take. At a quota it gets no new key. Its existing keys still work, and at the quota of versions each rotates at most 3 times a day.
+                    description: How many keys and key versions a namespace may have in the HSM. A namespace at a quota gets no new key, and its existing keys keep working. At the quota of versions, each key rotates at most 3 times a day. See docs/keys.md#quotas.
                     items:
                       properties:
                         keys:
-                          description: Keys, also those of deleted TenantKeys; 100 if unset.
+                          description: 'The maximum number of keys, including those of deleted TenantKeys. Default: `100`.'
                           format: int32
                           maximum: 1000000
                           minimum: 1
                           type: integer
                         namespace:
-                          description: If unset, the entry applies to each namespace that sets no such quota itself.
+                          description: 'The namespace that the quota applies to. Default: each namespace without its own quota.'
                           maxLength: 63
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         versions:
-                          description: Versions of all those keys; 500 if unset.
+                          description: 'The maximum number of versions of all those keys together. Default: `500`.'
                           format: int32
                           maximum: 1000000
                           minimum: 1
@@ -922,23 +922,23 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   rateLimits:
-                    description: Uses of keys beyond a namespace's limit get 429 with Retry-After. Each item of a batch is a use, and each replica of the key service counts its own.
+                    description: 'Rate limits for key operations. A request beyond the limit gets HTTP 429 with `Retry-After`. Each item of a batch counts as one use, and each replica of the key service counts separately. See docs/keys.md#rate-limits-and-fairness. Default: no limit.'
                     items:
                       properties:
                         burst:
-                          description: Uses at once after a pause; usesPerSecond if unset.
+                          description: 'How many uses are allowed at once after an idle period. Default: `usesPerSecond`.'
                           format: int32
                           maximum: 1000000
                           minimum: 1
                           type: integer
                         namespace:
-                          description: If unset, the limit applies to each namespace without its own entry.
+                          description: 'The namespace that the limit applies to. Default: each namespace without its own limit.'
                           maxLength: 63
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         usesPerSecond:
-                          description: The sustained rate.
+                          description: The sustained number of key uses per second.
                           format: int32
                           maximum: 1000000
                           minimum: 1
@@ -950,33 +950,33 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   returning:
-                    description: Decides whether a TenantKey that was deleted and recreated, or restored from a backup, gets the HSM's existing key of that name. Without an entry it waits. The first matching entry applies. Keep it for as long as the former key is used.
+                    description: Decides whether a TenantKey that was recreated, or restored from a backup, gets the HSM's existing key of that name. The first matching entry applies. Without one, the TenantKey waits. Keep the entry for as long as the former key is in use. See crds/sovereignregion.md#recreated-tenantkeys.
                     items:
                       properties:
                         createdUntil:
-                          description: Matches only TenantKeys whose metadata.creationTimestamp is not after this, so a later one needs a new decision.
+                          description: The entry matches only TenantKeys created up to this time, so a later one needs a new decision.
                           format: date-time
                           maxLength: 64
                           type: string
                         keyUID:
-                          description: 'With FormerKey, which of several former keys: the UID of the TenantKey that it was created for. The newest if unset.'
+                          description: 'With `FormerKey`, selects one of several former keys by the `status.keyUID` of the TenantKey that used it. Default: the newest.'
                           maxLength: 128
                           minLength: 1
                           type: string
                         name:
-                          description: Its name. All if unset.
+                          description: 'The TenantKey''s name. Default: all.'
                           maxLength: 63
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
                         namespace:
-                          description: The TenantKey's namespace. All if unset.
+                          description: 'The TenantKey''s namespace. Default: all.'
                           maxLength: 63
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         otherKeyUIDs:
-                          description: 'With FormerKey, namespace and name: further keys of that name. They decrypt and verify what they wrote, and are destroyed together with the key.'
+                          description: Further former keys of that name. They still decrypt and verify, and are destroyed together with the key. Needs `FormerKey`, `namespace` and `name`.
                           items:
                             maxLength: 128
                             minLength: 1
@@ -985,7 +985,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: set
                         use:
-                          description: FormerKey reuses the newest key of that name, so existing data stays readable. NewKey creates a key that cannot decrypt that data.
+                          description: '`FormerKey` reuses the newest key of that name, so existing data stays readable. `NewKey` creates a key that cannot decrypt that data.'
                           enum:
                           - FormerKey
                           - NewKey
@@ -999,7 +999,7 @@ spec:
                     x-kubernetes-list-type: atomic
                 type: object
               unrestricted:
-                description: Allow-lists or sections that are removed on purpose, like access.exec. An update that removes the last entry of a list, and so would allow everything, is denied unless the list is named here. It has no other effect.
+                description: Allow-lists or sections that you remove on purpose. Removing the last entry of an allow-list would allow everything, so the API server denies that update unless the list is named here. See docs/rules.md#removing-the-last-entry-of-an-allow-list.
                 items:
                   enum:
                   - access
@@ -1139,39 +1139,39 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: Written only by the operator, which preserves conditions of other types. In Enforce mode, their writers must be listed in spec.access.admins if it is set.
+            description: Written only by the operator, which preserves conditions of other types. In Enforce mode, whoever writes those must be in `spec.access.admins`, if that is set.
             properties:
               audit:
                 description: The last audit of existing objects in the region's namespaces.
                 properties:
                   lastJudged:
-                    description: When the last audit ran.
+                    description: When the last audit of existing objects ran. Violations by pods are also updated between audits.
                     format: date-time
                     type: string
                   leftOut:
-                    description: What the audit could not read, which may hide more violations. Absent if it read everything.
+                    description: What the audit skipped, because it lacks RBAC permission or the data is too large. There may be more violations in it. Absent if nothing was skipped.
                     maxLength: 1024
                     type: string
                   objects:
-                    description: Objects evaluated.
+                    description: The number of objects that were evaluated.
                     format: int64
                     type: integer
                   outdated:
-                    description: True if the spec or the set of namespaces changed since this audit. Its counts then prove nothing.
+                    description: True if the spec or the set of namespaces changed after this audit. Its counts are then out of date.
                     type: boolean
                   scope:
                     description: A digest of the spec's generation and the namespaces that this audit covered.
                     type: string
                   violations:
-                    description: Violations found; see status.violations.
+                    description: The number of violations. `status.violations` lists them by rule.
                     format: int64
                     type: integer
                 type: object
               checks:
-                description: The operator's heartbeat, and its result for each check.
+                description: The operator's heartbeat, and the results of its compliance checks. See docs/checks.md.
                 properties:
                   auditIntervalSeconds:
-                    description: How often the audit runs; 0 if it is off.
+                    description: How often existing objects are audited. 0 if that audit is off.
                     format: int64
                     type: integer
                   intervalSeconds:
@@ -1179,23 +1179,23 @@ spec:
                     format: int64
                     type: integer
                   results:
-                    description: One entry for each check.
+                    description: One entry for each compliance check.
                     items:
                       properties:
                         check:
-                          description: The check's id.
+                          description: The check's ID.
                           type: string
                         message:
-                          description: Why it is violated or unknown.
+                          description: Why the check is violated, or why its result is unknown.
                           type: string
                         result:
-                          description: Holds, Violated, Unknown or NotConfigured.
+                          description: '`Holds` (passed), `Violated`, `Unknown` or `NotConfigured`.'
                           type: string
                       type: object
                     type: array
                     x-kubernetes-list-type: atomic
                   time:
-                    description: The heartbeat. After three intervals without one, the whole status is stale.
+                    description: The time of the operator's last heartbeat. If it is older than three intervals, the whole status is stale.
                     format: date-time
                     type: string
                 type: object
@@ -1223,7 +1223,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is true.
                       enum:
                       - 'True'
                       - 'False'
@@ -1247,10 +1247,10 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               gate:
-                description: The last self-test of the admission policies; see the condition SelfTested.
+                description: The last self-test of the admission policies. The condition `SelfTested` summarizes it. See docs/rules.md#self-test.
                 properties:
                   admitted:
-                    description: Compliant probes that were admitted.
+                    description: The number of compliant probes that were admitted.
                     format: int32
                     type: integer
                   lastHeld:
@@ -1258,21 +1258,21 @@ spec:
                     format: date-time
                     type: string
                   notProbed:
-                    description: Rules that the operator cannot probe, such as those on the requesting user.
+                    description: The rules that the operator cannot probe, such as those about the requesting user.
                     items:
                       type: string
                     type: array
                     x-kubernetes-list-type: set
                   refused:
-                    description: Probes that were denied, each by the expected rule.
+                    description: The number of violating probes that the expected rule denied.
                     format: int32
                     type: integer
                 type: object
               hold:
-                description: A mass loss of nodes that waits for an admin. Absent if there is none.
+                description: A mass loss of nodes that waits for an admin's confirmation. Absent if there is none. See crds/sovereignregion.md#mass-loss.
                 properties:
                   lastLoss:
-                    description: The value of spec.hosting.onLoss.confirmedUntil that confirms this loss.
+                    description: When the last of these nodes was lost. To confirm the loss, copy it to `spec.hosting.onLoss.confirmedUntil`.
                     format: date-time
                     type: string
                   nodes:
@@ -1284,19 +1284,19 @@ spec:
                 description: Which namespaces of the cluster the regions govern.
                 properties:
                   firstUnguarded:
-                    description: The first of those, and why.
+                    description: The first such namespace, and the error.
                     maxLength: 1024
                     type: string
                   governed:
-                    description: Namespaces that this region governs.
+                    description: The number of namespaces in this region.
                     format: int32
                     type: integer
                   inNoRegion:
-                    description: Namespaces of the cluster that no region governs, and that none exempts.
+                    description: The number of namespaces that are in no region, and are not exempt.
                     format: int32
                     type: integer
                   mislabelled:
-                    description: The first 50 of those that have the label rempart.dev/region. It names a region that does not exist or does not select them.
+                    description: The first 50 namespaces that are in no region, but have the label `rempart.dev/region`. It names a region that does not exist, or does not select them.
                     items:
                       properties:
                         name:
@@ -1309,7 +1309,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   namesInNoRegion:
-                    description: The first 50 of those, by name.
+                    description: The names of the first 50 namespaces that are in no region.
                     items:
                       type: string
                     type: array
@@ -1318,7 +1318,7 @@ spec:
                     description: The operator's own namespace, which every region exempts.
                     type: string
                   unguarded:
-                    description: Namespaces of the region in which the operator cannot write its managed objects. Absent if none.
+                    description: In how many namespaces the operator cannot write the Pod Security labels or the NetworkPolicy. Absent if there is none. See docs/rules.md#pod-security-and-default-deny-networkpolicy.
                     format: int32
                     type: integer
                 type: object
@@ -1326,27 +1326,27 @@ spec:
                 description: How many nodes are in the region and how many are not.
                 properties:
                   outside:
-                    description: Nodes that are not in the region.
+                    description: The number of nodes outside the region.
                     format: int32
                     type: integer
                   qualified:
-                    description: Nodes in the region.
+                    description: The number of nodes in the region.
                     format: int32
                     type: integer
                   zones:
                     additionalProperties:
                       format: int32
                       type: integer
-                    description: The region's nodes, counted by zone.
+                    description: The number of the region's nodes in each zone, for up to 64 zones.
                     type: object
                 type: object
               observedGeneration:
                 default: -1
-                description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+                description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
               outside:
-                description: The first 50 nodes outside the region, by name, with the reason.
+                description: The first 50 nodes outside the region, sorted by name, and at most 16 KiB.
                 items:
                   properties:
                     message:
@@ -1356,7 +1356,7 @@ spec:
                       description: The node's name.
                       type: string
                     reason:
-                      description: Why it is outside, as one CamelCase word.
+                      description: Why the node is outside, as one CamelCase word. See crds/sovereignregion.md#node-qualification.
                       type: string
                   required:
                   - node
@@ -1367,29 +1367,29 @@ spec:
                 - node
                 x-kubernetes-list-type: map
               outsideOmitted:
-                description: How many more nodes are outside than are listed.
+                description: How many outside nodes are not listed in `outside`.
                 format: int32
                 type: integer
               podsOutside:
-                description: How many pods of the region run on nodes outside it. Absent if there is none.
+                description: How many of the region's pods run on outside nodes. Absent if none does.
                 format: int32
                 type: integer
               violations:
-                description: Violations in existing objects, counted by rule, one per offending value. Rules without violations are omitted.
+                description: The violations in existing objects, by rule. Rules without violations are omitted. RP-706 counts the pods that Pod Security would deny.
                 items:
                   properties:
                     count:
-                      description: Number of violations.
+                      description: The number of violations. Each offending value counts once.
                       format: int64
                       type: integer
                     objects:
-                      description: The first 5 violating objects, such as Pod acme/web.
+                      description: The first 5 violating objects, such as `Pod acme/web`.
                       items:
                         maxLength: 600
                         type: string
                       type: array
                     rule:
-                      description: The rule, see kubectl rempart explain rule.
+                      description: The rule's ID. `kubectl rempart explain rule ID` describes it.
                       type: string
                   required:
                   - rule

@@ -39,10 +39,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: The key, and what decrypts it. Immutable.
+            description: The encrypted key, and what decrypts it. Immutable.
             properties:
               algorithm:
-                description: The kind of key.
+                description: The key's type.
                 enum:
                 - AES
                 - HMAC
@@ -50,15 +50,15 @@ spec:
                 - RSA
                 type: string
               ciphertext:
-                description: The key in base64, encrypted by the wrapping key and bound to label and algorithm.
+                description: 'The key, encrypted by the wrapping key: base64 of the IV, the AES-GCM ciphertext and the tag. The associated data is three netstrings: the label, the algorithm, and an empty one.'
                 maxLength: 8192
                 type: string
               label:
-                description: What the key is, as its label in an HSM would say.
+                description: Identifies the key version, like a label in an HSM. See docs/hsm.md#objects-in-the-hsm.
                 maxLength: 512
                 type: string
               region:
-                description: The SovereignRegion whose key service uses it.
+                description: The SovereignRegion whose key service uses the key.
                 maxLength: 253
                 type: string
               root:
@@ -66,7 +66,7 @@ spec:
                 maxLength: 1024
                 type: string
               wrappingKey:
-                description: An AES-256 key, encrypted by the root key.
+                description: An AES-256 key, encrypted by the root key with `rempart-wrapping/REGION` as associated data. The WrappedKey with that label holds only this key.
                 maxLength: 8192
                 type: string
             required:

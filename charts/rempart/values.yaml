@@ -1,35 +1,101 @@
-# Values of the Rempart chart; docs/chart.md has the reference. values.schema.json rejects unknown values.
+# Values of the Rempart chart. values.schema.json rejects unknown and invalid values.
+# hack/generate writes the tables of docs/chart.md from these comments. Paths like docs/keys.md are in Rempart's repository.
+
+# --- Image
 
 image:
-  # The registry that you pushed the image to; the Dockerfile builds it. The default does not exist.
+  # The registry that you pushed the image to: a host with an optional port and path, and no scheme. The default does not exist.
   registry: registry.example
+  # The image's repository in that registry.
   repository: rempart/rempart-operator
-  # Default: the chart's appVersion.
+  # The image's tag. Default: the chart's `appVersion`.
   tag: ""
-  # sha256:…; takes precedence over the tag.
+  # The image's digest, as `sha256:…`. It takes precedence over the tag.
   digest: ""
+  # The containers' `imagePullPolicy`.
   pullPolicy: IfNotPresent
-  # Names of Secrets: [{name: my-registry}]
+  # Image pull Secrets, as `[{name: my-registry}]`.
   pullSecrets: []
 
-# Operator pods. One is the leader; the others stand by for high availability.
+# --- Operator
+
+# The number of operator pods. One is the leader, and the others stand by for high availability.
 replicas: 2
 
 operator:
-  # Concurrent reconciles.
+  # The number of concurrent reconciles.
   workers: 8
-  # debug, info, warn or error
+  # The lowest level that is logged.
   logLevel: info
-  # json or console
+  # The format of the log.
   logFormat: json
-  # Extra environment variables: [{name: …, value: …}]
+  # Extra environment variables, such as `[{name: REMPART_AUDIT_INTERVAL, value: 1h}]`. Flags that the chart sets take precedence.
+  # See docs/commands.md#rempart-operator.
   env: []
-  # A pull Secret (dockerconfigjson or dockercfg) with logins for the registries of airlocks (docs/airlock-services.md).
+  # A pull Secret (`dockerconfigjson` or `dockercfg`) for the airlocks' registries. A change is picked up within about a minute.
+  # See docs/airlock-services.md#logins.
   registryLoginSecretName: ""
-  # A Secret with bearer tokens for the services that airlocks call. Each key is a host name; its token is sent only to that host.
+  # A Secret with bearer tokens for the airlocks' Prometheus servers and webhooks. Each key is a host name, and its token is sent
+  # only to that host. See docs/airlock-services.md#addresses-and-tokens.
   serviceTokensSecretName: ""
 
-# A SovereignRegion to install with the release. `helm uninstall` keeps it.
+# The operator's memory grows with the number of pods and workloads in regions. See docs/sizing.md.
+resources:
+  # The operator's resource requests.
+  requests:
+    cpu: 100m
+    memory: 64Mi
+  # The operator's resource limits.
+  limits:
+    memory: 512Mi
+
+health:
+  # The port of the operator's liveness and readiness probes. It must differ from `metrics.port`.
+  port: 8081
+
+podDisruptionBudget:
+  # Creates a PodDisruptionBudget for the operator.
+  enabled: true
+  # A number of pods, or a percentage such as `50%`.
+  maxUnavailable: 1
+
+networkPolicy:
+  # Creates a NetworkPolicy that restricts the operator's egress to DNS, the API server and `networkPolicy.services`.
+  enabled: false
+  apiServer:
+    # The API server's addresses, as CIDRs. To find them, run `kubectl get endpointslices -l kubernetes.io/service-name=kubernetes`.
+    cidrs: []
+    # The API server's port at those addresses.
+    port: 6443
+  # NetworkPolicy egress rules for the airlocks' registries, Prometheus servers and webhooks.
+  # See docs/airlock-services.md#addresses-and-tokens.
+  #   - to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
+  #     ports: [{port: 9090}]
+  services: []
+
+# --- Scheduling and pod metadata
+
+# The operator's PriorityClass.
+priorityClassName: ""
+# The nodes that Rempart's pods may run on. The pods move to a region's nodes by themselves, unless you choose nodes here or in
+# `affinity.nodeAffinity`. See docs/chart.md#where-the-pods-run.
+nodeSelector:
+  kubernetes.io/os: linux
+# Extra tolerations for the pods of the operator and of `airlock`.
+tolerations: []
+# The operator's `affinity.nodeAffinity`, `affinity.podAffinity` and `affinity.podAntiAffinity`.
+affinity: {}
+# The operator's topology spread constraints. Default: spread over nodes and zones where possible.
+topologySpreadConstraints: []
+# Extra annotations for the operator's pods.
+podAnnotations: {}
+# Extra labels for the operator's pods. They cannot replace the chart's own labels.
+podLabels: {}
+
+# --- Region, airlocks and CRDs
+
+# A SovereignRegion to install with the release, as `region.name` and `region.spec`. Helm never deletes it, and refuses to rename it.
+# See crds/sovereignregion.md.
 #   region:
 #     name: france
 #     spec:
@@ -39,242 +105,269 @@ operator:
 #         - {region: fr-par, zones: [fr-par-1, fr-par-2, fr-par-3], country: FR}
 region: {}
 
-# Airlocks to install with the release, as [{name: vendor, spec: {…}}] (docs/airlock.md). Helm never deletes them.
+# Airlocks to install with the release, as `[{name: vendor, spec: {…}}]`. Helm never deletes them. See docs/airlock.md.
 airlocks: []
 
-# The HostingProfiles of known providers (profiles/), for a region's spec.hosting.profile.
 profiles:
+  # Installs the HostingProfiles of known providers, for a region's `spec.hosting.profile`. See crds/hostingprofile.md#shipped-profiles.
   install: true
 
 crds:
-  # Helm never upgrades CRDs. This pre-upgrade hook does, and never drops a field.
   upgradeJob:
+    # Upgrades the CRDs in a pre-upgrade hook, because Helm itself never does. See docs/chart.md#upgrade-the-crds.
     enabled: false
 
-# On OpenShift, pods set no user or group, and NetworkPolicies allow its DNS. auto detects it; set true or false for `helm template`.
-openshift: auto
+# --- Names, RBAC and platform
 
-rbac:
-  # Adds TenantWorkloads to the built-in view, edit and admin ClusterRoles.
-  aggregate: true
+# Replaces the chart's name in object names, and in the label `app.kubernetes.io/name`.
+nameOverride: ""
+# Replaces the release's full name, with which object names begin.
+fullnameOverride: ""
 
 serviceAccount:
+  # Creates the operator's ServiceAccount.
   create: true
-  # Default: the release's full name.
+  # The ServiceAccount's name. Required if `create` is false. Default: the release's full name.
   name: ""
+  # The ServiceAccount's annotations.
   annotations: {}
 
-# The key service: tenants' encryption keys stay in an HSM, and only the region's pods can use them (docs/keys.md).
+rbac:
+  # Adds tenants' permissions to the built-in ClusterRoles `view`, `edit` and `admin`. See docs/chart.md#rbac-of-tenants.
+  aggregate: true
+
+# Whether the cluster is OpenShift. `auto` detects it, except in `helm template`. See docs/chart.md#openshift.
+openshift: auto
+
+# --- Key service
+
 keys:
+  # Installs the key service. It keeps tenants' keys in an HSM, and lets only the region's pods use them. See docs/keys.md.
   enabled: false
-  # The SovereignRegion; the service runs on its nodes.
+  # The name of the SovereignRegion that the service is for. The service runs on that region's nodes.
   region: ""
-  # More than 1 needs a network HSM (hsm.module), or a root key (root).
+  # The number of replicas. More than 1 needs a network HSM (`keys.hsm.module`) or a root key (`keys.root`).
+  # See docs/keys.md#high-availability.
   replicas: 1
-  # Parallel or OrderedReady; Kubernetes cannot change it later. Default: Parallel, but an existing StatefulSet keeps its own.
-  # With Argo CD and `helm template`, set Parallel before the first install.
+  # The StatefulSet's policy, which Kubernetes cannot change later. With Argo CD or `helm template`, set `Parallel` before the first
+  # install. See docs/chart.md#pod-management-policy. Default: `Parallel` for a new install by Helm or Flux.
   podManagementPolicy: ""
-  # The cluster's DNS domain, for the service's full name in its certificate.
+  # The cluster's DNS domain, for the service's full name in a new certificate.
   clusterDomain: cluster.local
-  hsm:
-    # The vendor's PKCS#11 module, in an image of yours that has it. Default: SoftHSM, which keeps keys in files.
-    module: ""
-    token: rempart
-    # A Secret whose key "pin" has the token's PIN. Default for SoftHSM: generated once. Required with a vendor's module,
-    # and where helm cannot read the cluster, as with Argo CD and `helm template`.
-    pinSecretName: ""
-    # Secrets with earlier PINs of SoftHSM: to change its PIN, and to open earlier tokens and backups (docs/key-stores.md).
-    formerPinSecretNames: []
-    # Earlier HSMs, which still serve their keys: [{module: /opt/hsm/libold.so, token: rempart, pinSecretName: old-pin}]
-    former: []
-    # Raise it to have a PIN that the HSM refused tried once more.
-    pinRetry: 0
-    # The most PKCS#11 sessions that each replica opens, at least 2. 0: as the token allows, up to 33.
-    sessions: 0
-    # Environment variables for the module: [{name: …, value: …}]
-    env: []
-  # Instead of an HSM: keys are Kubernetes objects, wrapped by a root key in OVHcloud KMS, Scaleway Key Manager or an HSM (docs/wrapped-keys.md).
-  root:
-    uri: ""
-    # A Secret with the root key's credentials.
-    secretName: ""
-    # How long keys keep working while the root key is unavailable. Default: 24h.
-    grace: ""
-  # Earlier root keys: [{uri: …, secretName: …}]
-  formerRoots: []
   tls:
-    # A Secret with tls.crt, tls.key and ca.crt. Default: generated once. Where helm cannot read the cluster, set this or issuerRef.
+    # A Secret with `tls.crt`, `tls.key` and `ca.crt`. With Argo CD or `helm template`, set this or `issuerRef`.
+    # See docs/chart.md#secrets-of-the-key-service. Default: generated once.
     secretName: ""
-    # Has cert-manager issue the certificate: {name: my-ca, kind: ClusterIssuer}
+    # A cert-manager issuer for the certificate, such as `{name: my-ca, kind: ClusterIssuer}`. It needs `keys.tls.issuerRef.name`;
+    # `keys.tls.issuerRef.kind` and `keys.tls.issuerRef.group` are optional. See docs/chart.md#cert-manager.
     issuerRef: {}
-  # The ledger is the audit log of key uses (docs/ledger.md).
+  storage:
+    # The StorageClass of the volume that has the ledger and SoftHSM's keys. Default: the cluster's default class.
+    className: ""
+    # The size of that volume. To enlarge it later, see docs/chart.md#volume-of-the-key-service.
+    size: 10Gi
+
+  # --- Key service: HSM or root key
+
+  hsm:
+    # The path of the vendor's PKCS#11 module in the container. See docs/chart.md#a-vendors-hsm.
+    # Default: SoftHSM, which keeps keys in files.
+    module: ""
+    # The label of the HSM token.
+    token: rempart
+    # A Secret whose key `pin` has the HSM token's PIN. Required with a vendor's module, and with Argo CD or `helm template`.
+    # See docs/chart.md#secrets-of-the-key-service. Default: generated once, for SoftHSM.
+    pinSecretName: ""
+    # Secrets with earlier PINs of SoftHSM. Use them to change its PIN, and to open earlier HSM tokens and backups.
+    # See docs/key-stores.md.
+    formerPinSecretNames: []
+    # Earlier HSMs that still serve their keys, as `[{module: /opt/hsm/libold.so, token: rempart, pinSecretName: old-pin}]`.
+    # See docs/key-stores.md.
+    former: []
+    # Raise this number to retry a PIN that the HSM refused. The PIN is tried once more. See docs/hsm.md#troubleshooting.
+    pinRetry: 0
+    # The maximum number of PKCS#11 sessions that each replica opens: at least 2, or 0 for as many as the HSM token allows, up to 33.
+    # See docs/hsm.md#limits-of-an-hsm.
+    sessions: 0
+    # Environment variables for the module, as `[{name: …, value: …}]`.
+    env: []
+  # Replaces the HSM: keys are stored as Kubernetes objects, encrypted by a root key. See docs/wrapped-keys.md.
+  root:
+    # The URI of the root key, in OVHcloud KMS, Scaleway Key Manager or an HSM.
+    uri: ""
+    # A Secret with the credentials for the root key.
+    secretName: ""
+    # How long keys keep working while the root key is unavailable. Default: `24h`.
+    grace: ""
+  # Earlier root keys, as `[{uri: …, secretName: …}]`.
+  formerRoots: []
+
+  # --- Key service: ledger
+
+  # The ledger is the audit log of key uses. See docs/ledger.md.
   ledger:
-    # Whether closed segments are compressed: auto, on or off. auto leaves a ledger from an older version uncompressed.
+    # Whether closed ledger segments are compressed. `auto` compresses them, except in a ledger that an older version created.
     compress: auto
-    # NUMBER:HASH values from the service's error message, to start a new ledger when the old one is rejected.
+    # Starts a new ledger if the service rejects the old one. List the `NUMBER:HASH` values from its error message.
+    # See docs/ledger.md#start-a-new-ledger.
     startNewAfter: []
-    # An S3-compatible bucket for closed segments (docs/ledger-archive.md).
     archive:
-      # https://HOST/BUCKET/PREFIX
+      # An S3-compatible bucket that closed segments are archived to, as `https://HOST/BUCKET/PREFIX`.
+      # See docs/ledger-archive.md#archive-to-s3. Default: no archive.
       url: ""
+      # The bucket's S3 region.
       region: ""
-      # A Secret with access-key-id and secret-access-key.
+      # A Secret with the keys `access-key-id` and `secret-access-key`.
       credentialsSecretName: ""
-      # A Secret with ca.crt, if no public CA signed the server's certificate.
+      # A Secret with `ca.crt`, if no public CA signed the S3 server's certificate.
       caSecretName: ""
+      # Allows an `http://` URL for the bucket.
       allowPlainHTTP: false
       # How long an archived segment also stays on the volume.
       keep: 24h
-  # The ledger, and SoftHSM's keys. How to enlarge it later: docs/chart.md.
-  storage:
-    className: ""
-    size: 10Gi
-  # For each container in the pod that sets none.
+
+  # --- Key service: pods
+
+  # Applies to each container of the pod that sets no resources itself. See docs/sizing.md.
   resources:
+    # The resource requests of each container.
     requests:
       cpu: 100m
       memory: 64Mi
+    # The resource limits of each container.
     limits:
       memory: 512Mi
-  # For the HSM's module, its configuration and its client daemon. The mounts are those of the service's own container.
+  # Extra volumes, such as for the HSM's module and its configuration. See docs/chart.md#a-vendors-hsm.
   extraVolumes: []
+  # Extra volume mounts for the key service's own container.
   extraVolumeMounts: []
+  # Extra init containers, such as one that copies the HSM's module.
   extraInitContainers: []
+  # Sidecar containers, such as the HSM's client daemon.
   extraContainers: []
+  # The pods' PriorityClass.
   priorityClassName: ""
+  # The pods' tolerations.
   tolerations: []
+  # The pods' affinity. They always stay on the region's nodes.
   affinity: {}
+  # Extra annotations for the pods.
   podAnnotations: {}
-  # Allows ingress to the service's ports, and egress to DNS, the API server (networkPolicy.apiServer) and `egress`.
   networkPolicy:
+    # Creates a NetworkPolicy. It allows ingress to the service's three ports, and egress to DNS, `networkPolicy.apiServer`
+    # and `keys.networkPolicy.egress`.
     enabled: false
-    # The HSM and the bucket: [{to: [{ipBlock: {cidr: 192.0.2.7/32}}], ports: [{port: 1792}]}]
+    # NetworkPolicy egress rules for the HSM and the bucket.
+    #   - {to: [{ipBlock: {cidr: 192.0.2.7/32}}], ports: [{port: 1792}]}
     egress: []
 
-# rempart-airlock: receives suppliers' releases into a quarantine, evaluates them, and promotes approved ones (docs/airlock-reception.md).
+# --- Receiver and evaluator
+
 airlock:
+  # Installs the receiver and the evaluator, each with its own Deployment and ServiceAccount. They copy suppliers' releases into a
+  # quarantine, evaluate them, and promote the approved ones. See docs/airlock-reception.md.
   enabled: false
-  # The only component that connects to suppliers.
   receiver:
-    # false in an air gap, where releases arrive in archives.
+    # Runs the receiver, the only component that connects to suppliers. Set it to false in an air gap, where releases arrive in
+    # archives. See docs/airlock-archives.md.
     enabled: true
-    # A pull Secret with logins to pull from suppliers and to push to the quarantine.
+    # A pull Secret with credentials to pull from suppliers, and to push to the quarantine. See docs/airlock-reception.md#set-it-up.
     registryLoginSecretName: ""
-    # Such as HTTPS_PROXY and NO_PROXY: [{name: …, value: …}]
+    # Environment variables, such as `HTTPS_PROXY` and `NO_PROXY`, as `[{name: …, value: …}]`.
     env: []
-    # If set, a NetworkPolicy allows only these rules, DNS and networkPolicy.apiServer.
+    # NetworkPolicy egress rules. If you set any, the receiver can reach only these, DNS and `networkPolicy.apiServer`.
     egress: []
-    # The chart's nodeSelector if empty.
+    # The nodes that the receiver may run on. Default: the top-level `nodeSelector`.
     nodeSelector: {}
+    # The receiver's resource requests and limits.
     resources:
       requests: {cpu: 50m, memory: 32Mi}
       limits: {memory: 256Mi}
   evaluator:
-    # A pull Secret with logins to pull from the quarantine and to push to the region's registry.
+    # A pull Secret with credentials to pull from the quarantine, and to push to the region's registry.
     registryLoginSecretName: ""
+    # Environment variables, such as `HTTPS_PROXY` and `NO_PROXY`.
     env: []
+    # NetworkPolicy egress rules. If you set any, the evaluator can reach only these, DNS and `networkPolicy.apiServer`.
     egress: []
+    # The nodes that the evaluator may run on. Default: the top-level `nodeSelector`.
     nodeSelector: {}
-    # Parsing an SBOM takes several times its size.
+    # The evaluator's resource requests and limits. Parsing an SBOM takes several times its size in memory.
     resources:
       requests: {cpu: 50m, memory: 64Mi}
       limits: {memory: 1Gi}
-  # A CronJob that scans waiting and running releases offline (docs/airlock-scanning.md).
+
+  # --- Vulnerability scanner
+
   scanner:
+    # Creates a CronJob that scans waiting and running releases for vulnerabilities, offline. See docs/airlock-scanning.md.
     enabled: false
-    # trivy or grype.
+    # The scanner to run.
     tool: trivy
     # Your copy of the tool's image. Required.
     image: ""
-    # The tool's path in that image; trivy or /grype if empty.
+    # The tool's path in that image. Default: `trivy` or `/grype`.
     program: ""
-    # The volume that has the tool's database, such as {persistentVolumeClaim: {claimName: trivy-db}}. Required.
+    # The volume with the tool's database, such as `{persistentVolumeClaim: {claimName: trivy-db}}`. Required.
     database: {}
-    # A Secret whose key.pem is the private key of one of vulnerabilities.signers. Required.
+    # A Secret whose `key.pem` is the private key of one of the Airlock's `evidence.vulnerabilities.signers`. Required.
     keySecretName: ""
-    # A pull Secret with a login to pull from and push to the quarantine.
+    # A pull Secret with credentials to pull from the quarantine, and to push to it.
     registryLoginSecretName: ""
+    # The CronJob's schedule. Each run scans the images that need a scan.
     schedule: "*/10 * * * *"
-    # An image is scanned again after this time, or when the database is newer.
+    # An image is scanned again after this time, or earlier if the database is newer.
     rescanAfter: 24h
+    # Environment variables, such as `HTTPS_PROXY` and `NO_PROXY`.
     env: []
+    # NetworkPolicy egress rules. If you set any, the scanner can reach only these, DNS and `networkPolicy.apiServer`.
     egress: []
+    # The nodes that the scanner may run on. Default: the top-level `nodeSelector`.
     nodeSelector: {}
+    # The scanner's resource requests and limits.
     resources:
       requests: {cpu: 100m, memory: 256Mi}
       limits: {memory: 2Gi}
 
-# Restricts the operator's egress to DNS, the API server and `services`.
-networkPolicy:
-  enabled: false
-  # The API server's CIDRs and port, from `kubectl get endpointslices -l kubernetes.io/service-name=kubernetes`.
-  apiServer:
-    cidrs: []
-    port: 6443
-  # Egress rules for the airlocks' registries, Prometheus and notification webhooks:
-  # [{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}], ports: [{port: 9090}]}]
-  services: []
+# --- Metrics and alerts
 
 metrics:
+  # The port of the operator's `/metrics`. It must differ from `health.port`.
   port: 8080
   service:
+    # Creates a Service for the operator's metrics. The key service has its own metrics Service.
     enabled: true
+    # The annotations of that Service.
     annotations: {}
-  # For clusters with the Prometheus operator.
   serviceMonitor:
+    # Creates ServiceMonitors, for clusters with the Prometheus operator.
     enabled: false
+    # The scrape interval, as a Prometheus duration.
     interval: 30s
+    # The ServiceMonitors' labels, for Prometheus' `serviceMonitorSelector`.
     labels: {}
-  # Alerts (docs/monitoring.md). They select the series that the ServiceMonitors scrape.
   prometheusRule:
+    # Creates a PrometheusRule with alerts on the series that the ServiceMonitors scrape. See docs/monitoring.md#alerts.
     enabled: false
-    # Labels of the PrometheusRule, for Prometheus' ruleSelector.
+    # The PrometheusRule's labels, for Prometheus' `ruleSelector`.
     labels: {}
-    # Labels of every alert, for Alertmanager's routes.
+    # Labels to add to every alert, for Alertmanager's routes. The chart sets `severity`, `namespace` and `helm_release` itself.
     alertLabels: {}
-    # Names of alerts to leave out.
+    # The names of alerts to omit.
     disabled: []
-    # The URL of your copy of the docs folder. Without it, runbook_url is a path in the repository.
+    # The URL of your copy of the `docs` folder, for each alert's `runbook_url`. Without it, that is a path in the repository.
     runbookBaseUrl: ""
-    # How long a new key version may wait for its backup before RempartKeysNotBackedUp. For a nightly job: 25.
+    # How many hours a new key version may lack a backup before `RempartKeysNotBackedUp` fires. For a nightly backup, set 25.
     keyBackupGraceHours: 0
-  # A ConfigMap for Grafana's dashboard sidecar.
   dashboard:
+    # Creates a ConfigMap with the Grafana dashboard, for Grafana's sidecar. See docs/monitoring.md#dashboard.
     enabled: false
-    # Without any: grafana_dashboard: "1".
+    # The ConfigMap's labels. Yours replace the default. Default: `grafana_dashboard: "1"`.
     labels: {}
+    # The ConfigMap's annotations.
     annotations: {}
-  # Scrape the KMS plugin's static pods, and alert on them. See docs/monitoring.md first.
   kms:
+    # Scrapes the KMS plugin's static pods, and alerts on them. Before you enable it, read docs/monitoring.md#kms-plugin.
     enabled: false
-    # If you scrape the plugin yourself: the label `job` of its series.
+    # If you scrape the KMS plugin yourself, the label `job` of its series.
     job: ""
-
-health:
-  port: 8081
-
-# Of the operator. Its memory grows with the pods and workloads in regions: see docs/sizing.md.
-resources:
-  requests:
-    cpu: 100m
-    memory: 64Mi
-  limits:
-    memory: 512Mi
-
-podDisruptionBudget:
-  enabled: true
-  maxUnavailable: 1
-
-priorityClassName: ""
-# Rempart's pods move to a region's nodes, unless you choose nodes here or in affinity.nodeAffinity (docs/chart.md).
-nodeSelector:
-  kubernetes.io/os: linux
-tolerations: []
-affinity: {}
-# Default: spread over nodes and zones where possible.
-topologySpreadConstraints: []
-podAnnotations: {}
-podLabels: {}
-
-nameOverride: ""
-fullnameOverride: ""

@@ -50,7 +50,7 @@ spec:
             - rule: "!has(self.quarantine) || has(self.quarantine.registry.prefix) || self.quarantine.registry.host != self.registry.host"
               fieldPath: .quarantine.registry.prefix
               reason: FieldValueRequired
-              message: is needed where the quarantine is in the region's own registry; name a project that nodes cannot pull from
+              message: is needed if the quarantine is in the region's own registry; name a project that nodes cannot pull from
             - rule: has(self.sigstore) || !self.signatures.exists(one, has(one.keyless))
               fieldPath: .sigstore
               reason: FieldValueRequired
@@ -70,7 +70,7 @@ spec:
                 required: [host]
                 properties:
                   host:
-                    description: Its host, with the port if it is not 443.
+                    description: The registry's host, with the port if it is not 443. A loopback address without `ca` uses plain HTTP.
                     type: string
                     minLength: 1
                     maxLength: 253
@@ -78,11 +78,14 @@ spec:
                     x-kubernetes-validations:
                     - {rule: self == oldSelf, message: cannot be changed; make another Airlock}
                   ca:
-                    description: CA certificates in PEM that verify its certificate. The system's if unset.
+                    description: >-
+                      CA certificates in PEM that verify the registry's certificate. Default: the system's CAs.
                     type: string
                     maxLength: 65536
               source:
-                description: What the receiver copies into the quarantine. Changing it keeps approvals valid, except for a chart's review settings.
+                description: >-
+                  What the receiver copies into the quarantine. Needs `quarantine`. A change keeps approvals valid, unless it
+                  changes how a chart is rendered for review. See docs/airlock-reception.md.
                 type: object
                 required: [channels]
                 properties:
@@ -90,10 +93,11 @@ spec:
                     description: The supplier's registry. Omit it if releases arrive only in archives (air gap).
                     $from: registry_address
                   every:
-                    description: How often the registry is polled. 10m if unset.
+                    description: >-
+                      How often the supplier's registry is polled. Default: `10m`.
                     $from: duration
                   channels:
-                    description: A release is the same version on each image of a channel.
+                    description: The channels to receive. A release of a channel consists of the same version of each of its images.
                     type: array
                     minItems: 1
                     maxItems: 100
@@ -104,39 +108,42 @@ spec:
                       required: [name, images]
                       properties:
                         name:
-                          description: The channel of its Releases.
+                          description: The channel's name in its Releases.
                           $from: label_value
                         versions:
                           description: >-
-                            Which versions are received, such as ">=2.0.0 <3", "^2.4" or "2.x || 3.x". All if unset. Pre-releases match
-                            only a range that names a pre-release.
+                            The range of versions to receive, such as `>=2.0.0 <3`, `^2.4` or `2.x || 3.x`. A pre-release matches
+                            only a range that names a pre-release. Default: all.
                           type: string
                           maxLength: 200
                           pattern: '^ *(((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)?([ ,]+| *\|\| *))*((>=|<=|!=|[<>=~^]) *)?v?([0-9]{1,9}|[xX*])(\.([0-9]{1,9}|[xX*])){0,2}(-[0-9A-Za-z.-]+)? *$'
                         tagPattern:
                           description: >-
-                            A regular expression (RE2) for whole tags, such as (\d+\.\d+)-alpine. Its first group is the version, and an
-                            optional second one a revision number. If unset, tags like 2.4.1 and v2.4.1 are versions.
+                            A regular expression (RE2) that matches whole tags, such as `(\d+\.\d+)-alpine`. Its first group is
+                            the version, and an optional second group is a revision number. See
+                            docs/airlock-reception.md#tag-patterns. Default: tags like `2.4.1` and `v2.4.1`.
                           $from: tag_pattern
                         chart:
-                          description: The Helm chart of each release. Its tags are the channel's versions.
+                          description: >-
+                            The Helm chart of each release. Its tags are the channel's versions. See docs/airlock-chart-review.md.
                           type: object
                           required: [repository]
                           properties:
                             repository:
-                              description: Its repository, without the registry's host, such as acme/charts/web.
+                              description: The chart's repository, without the registry's host, such as `acme/charts/web`.
                               $from: repository
                             values:
-                              description: The values that approvers render it with. A change needs new approvals.
+                              description: The Helm values that approvers render the chart with. A change needs new approvals.
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             releaseName:
-                              description: The Helm release name that approvers render it with. The chart's name if unset.
+                              description: >-
+                                The Helm release name that approvers render the chart with. Default: the chart's name.
                               type: string
                               maxLength: 53
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                             apiVersions:
-                              description: Further APIs that the chart sees in .Capabilities, such as monitoring.coreos.com/v1.
+                              description: Further APIs that the chart sees in `.Capabilities`, such as `monitoring.coreos.com/v1`.
                               type: array
                               maxItems: 100
                               x-kubernetes-list-type: set
@@ -156,61 +163,70 @@ spec:
                                 description: The image's name in the Release.
                                 $from: label_value
                               repository:
-                                description: Its repository, without the registry's host, such as acme/web.
+                                description: The image's repository, without the registry's host, such as `acme/web`.
                                 $from: repository
                               tagPattern:
-                                description: Replaces the channel's tagPattern for this image.
+                                description: Replaces the channel's `tagPattern` for this image.
                                 $from: tag_pattern
                               tagFrom:
-                                description: With a chart, whether the image's tag is the chart's version or its appVersion. version if unset.
+                                description: >-
+                                  With a chart, whether the image's tag is the chart's `version` or its `appVersion`. Default:
+                                  `version`.
                                 type: string
                                 enum: [version, appVersion]
               quarantine:
                 description: >-
-                  Where releases wait until they are approved. With it, a release is evaluated there, and rolls out only after it was
-                  promoted to the region's registry.
+                  Where releases wait until they are approved. With a quarantine, a release is evaluated there, and rolls out only
+                  after it is promoted to the region's registry.
                 type: object
                 required: [registry]
                 properties:
                   registry:
-                    description: A registry, or a project of one, that nodes cannot pull from.
+                    description: A registry, or a project in one, that nodes cannot pull from.
                     $from: registry_address
                   minimum:
-                    description: How long after its creation a Release is promoted at the earliest. An urgent one waits at most its own soak.
+                    description: >-
+                      The minimum time from a Release's creation to its promotion. An urgent release waits at most its own `soak`.
+                      Default: `0s`.
                     $from: duration
               evidence:
-                description: What each image needs besides its signature.
+                description: >-
+                  The release evidence that each image needs besides its signature. Needs `quarantine`. See
+                  docs/airlock-evidence.md. Default: none.
                 type: object
                 properties:
                   platforms:
-                    description: The platforms that need evidence, such as linux/amd64. All of an image's platforms if unset.
+                    description: >-
+                      The platforms that need evidence, such as `linux/amd64`. Default: all of the image's platforms.
                     type: array
                     minItems: 1
                     maxItems: 32
                     x-kubernetes-list-type: set
                     items: {type: string, maxLength: 64, pattern: '^[a-z0-9]+/[a-z0-9]+(/[a-z0-9.]+)?$'}
                   sbom:
-                    description: An SBOM in SPDX or CycloneDX JSON, attested by a key of signatures or of vulnerabilities.signers.
+                    description: An SBOM in SPDX or CycloneDX JSON, attested by a signer in `spec.signatures` or `vulnerabilities.signers`.
                     type: object
                     required: [required]
                     properties:
                       required:
-                        description: Whether a release without one fails.
+                        description: Whether a release without an SBOM fails.
                         type: boolean
                   provenance:
-                    description: SLSA provenance v0.2 or v1, attested by one of signatures, or of its own signers.
+                    description: Requires SLSA provenance v0.2 or v1, attested by a signer in `spec.signatures` or `provenance.signers`.
                     type: object
                     required: [builders]
                     properties:
                       builders:
-                        description: The builder ids that are accepted. * stands for any text without a slash, ** for any text.
+                        description: The accepted builder IDs. `*` matches any text without a slash, and `**` matches any text.
                         type: array
                         minItems: 1
                         maxItems: 32
                         x-kubernetes-list-type: set
                         items: {type: string, minLength: 1, maxLength: 512}
                       sourceRepositories:
-                        description: The repositories that it may be built from, such as https://github.com/acme/*. Any if unset.
+                        description: >-
+                          The source repositories that an image may be built from, such as `https://github.com/acme/*`. Default:
+                          any.
                         type: array
                         minItems: 1
                         maxItems: 32
@@ -220,7 +236,7 @@ spec:
                         description: Who may attest provenance without signing images, such as a SLSA builder.
                         $from: evidence_signers
                   vulnerabilities:
-                    description: An attested report of Trivy or Grype for each platform.
+                    description: Requires an attested Trivy or Grype report for each platform.
                     type: object
                     required: [maxSeverity, signers]
                     properties:
@@ -229,32 +245,38 @@ spec:
                         type: string
                         enum: [None, Low, Medium, High, Critical]
                       allowUnknownSeverity:
-                        description: Whether findings without a severity pass. They do not if unset.
+                        description: >-
+                          Whether findings without a severity pass. Default: `false`.
                         type: boolean
                       maxAge:
-                        description: How old a report may be when the release is approved. 168h if unset.
+                        description: >-
+                          How old a report may be when the release is approved. Default: `168h`.
                         $from: duration
                       maxDatabaseAge:
-                        description: How old the scanner's database may be at the time of the scan. Any age if unset.
+                        description: >-
+                          How old the scanner's database may be at the time of the scan. Default: no limit.
                         $from: duration
                       signers:
-                        description: Keys trusted to sign reports.
+                        description: Who may sign vulnerability reports.
                         $from: evidence_signers
                       vexSigners:
                         description: Whose OpenVEX statements can dismiss a finding.
                         $from: evidence_signers
               sigstore:
-                description: What keyless signatures are verified against, offline.
+                description: The Sigstore trust root that verifies keyless signatures offline. Required if any signer is `keyless`.
                 type: object
                 required: [trustedRoot]
                 properties:
                   trustedRoot:
-                    description: The content of a trusted_root.json.
+                    description: The content of Sigstore's `trusted_root.json`.
                     type: string
                     minLength: 1
                     maxLength: 262144
               signatures:
-                description: Trusted cosign keys and keyless identities. An image is verified if one that is listed for its repository signed it.
+                description: >-
+                  The trusted cosign keys and keyless identities. An image is verified if a signer that is listed for its
+                  repository signed it. Each entry needs exactly one of `publicKey`, `keyless` and `unsigned: true`. See
+                  docs/airlock-signatures.md.
                 type: array
                 minItems: 1
                 maxItems: 16
@@ -271,26 +293,30 @@ spec:
                     message: must name each unsigned repository, without *
                   properties:
                     name:
-                      description: A name for the key.
+                      description: A name for the signer.
                       $from: label_value
                     publicKey:
-                      description: An ECDSA or RSA public key in PEM, such as cosign.pub.
+                      description: An ECDSA or RSA public key in PEM, such as `cosign.pub`.
                       type: string
                       minLength: 1
                       maxLength: 4096
                     keyless:
-                      description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+                      description: The identity in a keyless Sigstore signature. Needs `spec.sigstore.trustedRoot`.
                       $from: keyless_identity
                     signatureRepository:
-                      description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+                      description: >-
+                        Another repository of the same registry that stores this signer's signatures and attestations, like
+                        `COSIGN_REPOSITORY`.
                       $from: repository
                     unsigned:
-                      description: The supplier does not sign these repositories. Their images are pinned by digest, and approvers sign that.
+                      description: >-
+                        Declares that the supplier does not sign these repositories. Their images are pinned by digest, and
+                        approvers must accept that they are unsigned. `repositories` may then have no wildcard.
                       type: boolean
                     repositories:
                       description: >-
-                        The repositories that the key signs for, without the registry's host: acme/web, acme/* for those directly
-                        below acme, acme/** for all below it.
+                        The repositories that this entry applies to, without the registry's host. `acme/web` is one repository,
+                        `acme/*` matches those directly below `acme`, and `acme/**` matches all below it.
                       type: array
                       minItems: 1
                       maxItems: 100
@@ -321,7 +347,7 @@ spec:
                     type: boolean
                     default: false
                   approvers:
-                    description: Who may approve.
+                    description: Who may approve. Each approver needs a different key.
                     type: array
                     minItems: 1
                     maxItems: 16
@@ -335,7 +361,7 @@ spec:
                           description: A name for the approver.
                           $from: label_value
                         organisation:
-                          description: The approver's organisation. If unset, the approver counts as one.
+                          description: The approver's organisation. An approver without one counts as a separate organisation.
                           $from: label_value
                         publicKey:
                           description: The approver's public key in PEM, from `kubectl rempart keygen`.
@@ -344,8 +370,8 @@ spec:
                           maxLength: 4096
               waves:
                 description: >-
-                  The order in which workloads are updated. A workload belongs to the first wave whose selectors match it; one that
-                  none matches is not updated.
+                  The order in which workloads are updated. A workload belongs to the first wave whose selectors match it. A
+                  workload that matches no wave is not updated. Each wave needs `selector`, `namespaceSelector` or both.
                 type: array
                 minItems: 1
                 maxItems: 20
@@ -361,11 +387,12 @@ spec:
                       description: The wave's name.
                       $from: label_value
                     selector:
-                      description: Selects workloads by their labels; an empty one selects all.
+                      description: Selects workloads by their labels. An empty selector selects all.
                       $from: wave_selector
                     namespaceSelector:
                       description: >-
-                        Selects namespaces by their labels. The API server can enforce such a wave, because tenants do not label namespaces.
+                        Selects namespaces by their labels. The API server can enforce such a wave, because tenants cannot label
+                        namespaces. See docs/airlock.md#enforcement-at-admission.
                       $from: wave_selector
                     soak:
                       description: How long the wave runs the new images before the next wave starts.
@@ -373,8 +400,8 @@ spec:
                       $from: duration
                     maxUnavailable:
                       description: >-
-                        How many workloads of the wave may be unavailable because of the update: a number, or a percentage (rounded down, at
-                        least 1).
+                        How many of the wave's workloads are updated at a time: a number, or a percentage such as `25%`. A
+                        percentage is rounded down, to at least 1.
                       x-kubernetes-int-or-string: true
                       minimum: 1
                       maximum: 10000
@@ -383,28 +410,32 @@ spec:
                     # No defaults below: they would change the digest of the rules that stored approvals have signed.
                     maxFailures:
                       description: >-
-                        In how many namespaces of the wave the release may fail: a number, or a percentage (rounded down). Within this budget a
-                        failing workload rolls back alone. 0 if unset.
+                        In how many namespaces the release may fail: a number, or a percentage of the namespaces with workloads in
+                        the wave, rounded down. At most 1,000 count. Within this budget, only the failing workload rolls back. See
+                        docs/airlock.md#failures-and-rollback. Default: `0`.
                       x-kubernetes-int-or-string: true
                       minimum: 0
                       maximum: 10000
                       pattern: ^(100|[1-9]?[0-9])%$
                     allowNoPods:
-                      description: The wave passes although no pod ran the release. For CronJobs, and workloads that scale to zero.
+                      description: >-
+                        Lets the wave pass although no pod ran the release. Use it for CronJobs, and for workloads that scale to
+                        zero. Default: `false`.
                       type: boolean
                     windows:
-                      description: Maintenance windows of this wave, instead of spec.windows.
+                      description: >-
+                        The maintenance windows of this wave. Default: `spec.windows`.
                       $from: maintenance_windows
                     failAfter:
-                      description: How long a workload may stay unready with the new images before the wave is broken.
+                      description: How long a workload may stay unready with the new images before it counts as failed.
                       default: 10m
                       $from: duration
                       x-kubernetes-validations:
                       - {rule: "duration(self) > duration('0s')", message: must be longer than 0s}
                     gates:
                       description: >-
-                        Metric checks: Prometheus queries run while the wave soaks. Soak time counts only while all pass. An
-                        unknown result does not pass.
+                        Metric checks: Prometheus queries that run while the wave soaks. Soak time counts only while all of them
+                        pass. An unknown result does not pass. See docs/airlock-services.md#metric-checks.
                       type: array
                       maxItems: 10
                       x-kubernetes-list-type: map
@@ -417,14 +448,14 @@ spec:
                             description: The metric check's name.
                             $from: label_value
                           prometheus:
-                            description: An instant query, and the bounds for its single value.
+                            description: An instant query, and the bounds for its value. Set `below`, `above` or both.
                             type: object
                             required: [address, query]
                             x-kubernetes-validations:
-                            - {rule: has(self.below) || has(self.above), message: "needs below or above, or both: what the value has to be"}
+                            - {rule: has(self.below) || has(self.above), message: "needs below or above, or both"}
                             - rule: "!has(self.below) || !has(self.above) || self.above < self.below"
                               fieldPath: .above
-                              message: "must be less than below: no value is both"
+                              message: "must be less than below, or no value can pass"
                             - rule: >-
                                 !self.address.startsWith('http://') || (has(self.allowPlainHTTP) && self.allowPlainHTTP) ||
                                 self.address.matches('^http://(localhost|127[.][0-9.]+)([:/?]|$)')
@@ -432,21 +463,21 @@ spec:
                               message: "must be like https://HOST:PORT; for http://, set allowPlainHTTP: true"
                             properties:
                               address:
-                                description: >-
-                                  The Prometheus URL, with its path prefix if any. Its certificate is verified with spec.ca.
+                                description: The Prometheus URL, with its path prefix if it has one. `spec.ca` verifies its certificate.
                                 $from: service_address
                               allowPlainHTTP: {$from: allow_plain_http}
                               headers:
                                 description: >-
-                                  HTTP headers sent with the query, such as X-Scope-OrgID for a tenant of Mimir. Not for credentials: anyone who
-                                  can read the Airlock sees them.
+                                  HTTP headers to send with the query, such as `X-Scope-OrgID` for a Mimir tenant. Do not put
+                                  credentials here: anyone who can read the Airlock sees them.
                                 type: object
                                 maxProperties: 8
                                 additionalProperties: {type: string, maxLength: 512, pattern: '^[!-~]([ -~]*[!-~])?$'}
                               query:
                                 description: >-
-                                  In PromQL, with one series or a scalar as its result, such as sum(rate(http_errors_total[5m])). Inside a quoted
-                                  string, the words channel, wave and version in double braces are replaced with those of the release.
+                                  A PromQL query that returns one series or a scalar, such as `sum(rate(http_errors_total[5m]))`.
+                                  Inside a quoted string, the words `channel`, `wave` and `version` in double braces are replaced
+                                  with the release's values.
                                 type: string
                                 minLength: 1
                                 maxLength: 4096
@@ -470,25 +501,30 @@ spec:
                             maximum: 100
                             default: 3
               windows:
-                description: Maintenance windows. Workloads are updated only while one is open. Rollbacks ignore them.
+                description: >-
+                  Maintenance windows. Workloads are updated only while one is open. Rollbacks ignore them. See
+                  docs/airlock-operations.md#maintenance-windows. Default: always open.
                 $from: maintenance_windows
               retention:
-                description: If set, old Releases and their approvals are deleted. They stay in status.history.
+                description: >-
+                  Deletes old Releases and their approvals. They stay in `status.history`. See
+                  docs/airlock-operations.md#history-and-retention. Default: keep all.
                 type: object
                 required: [keep]
                 properties:
                   keep:
-                    description: How many Releases of each channel are kept, besides those that run or that a rollback needs.
+                    description: How many Releases of each channel are kept, besides those that are running or that a rollback needs.
                     type: integer
                     format: int32
                     minimum: 1
                     maximum: 10000
               ca:
-                description: CA certificates in PEM that verify Prometheus and notification webhooks. The system's if unset.
+                description: >-
+                  CA certificates in PEM that verify Prometheus and the notification webhooks. Default: the system's CAs.
                 type: string
                 maxLength: 65536
               notify:
-                description: Webhook notifications about releases, as JSON with a text for chat tools.
+                description: Webhook notifications about releases. See docs/airlock-services.md#notifications.
                 type: array
                 maxItems: 10
                 x-kubernetes-list-type: map
@@ -512,15 +548,15 @@ spec:
                     allowPlainHTTP: {$from: allow_plain_http}
                     format:
                       description: >-
-                        JSON sends the whole document. Chat sends only its text, for Mattermost and Rocket.Chat. If unset, JSON is sent,
-                        and then Chat if the webhook rejects it.
+                        `JSON` sends the whole document. `Chat` sends only its text, for Mattermost and Rocket.Chat. Default:
+                        `JSON`, then `Chat` if the webhook rejects it.
                       type: string
                       enum: [JSON, Chat]
                     # Not `on`, which YAML 1.1 reads as true.
                     events:
                       description: >-
-                        The events to send: ApprovalNeeded (a verified release lacks approvals), WaveBroken (a wave broke),
-                        RolledOut (every wave is done).
+                        The events to send. `ApprovalNeeded`: a verified release lacks approvals. `WaveBroken`: a wave failed.
+                        `RolledOut`: every wave is done.
                       type: array
                       minItems: 1
                       maxItems: 3
@@ -533,7 +569,7 @@ spec:
             properties:
               observedGeneration: {$from: observed_generation}
               reception:
-                description: What the receiver reports, by channel. The condition Receiving sums it up.
+                description: The receiver's report for each channel. The condition `Receiving` summarizes it.
                 type: object
                 maxProperties: 200
                 additionalProperties:
@@ -557,12 +593,12 @@ spec:
                             type: string
                             maxLength: 128
                           reason:
-                            description: Why, as one CamelCase word.
+                            description: The cause, as one CamelCase word.
                             type: string
                             maxLength: 63
                             pattern: ^[A-Z][A-Za-z]*$
                           message:
-                            description: Why, in words.
+                            description: Explains what could not be received, and why.
                             type: string
                             maxLength: 1024
               history:
@@ -574,23 +610,23 @@ spec:
                   required: [release, channel, version, state]
                   properties:
                     release: {type: string, description: The Release's name.}
-                    uid: {type: string, description: Its uid.}
-                    channel: {type: string, description: Its channel.}
-                    version: {type: string, description: Its version.}
+                    uid: {type: string, description: "The Release's UID."}
+                    channel: {type: string, description: "The Release's channel."}
+                    version: {type: string, description: "The Release's version."}
                     attempt: {type: integer, format: int32, description: The attempt that ended.}
-                    state: {type: string, description: How it ended.}
-                    since: {type: string, format: date-time, description: When it ended.}
-                    message: {type: string, description: Why.}
+                    state: {type: string, description: "The Release's final state."}
+                    since: {type: string, format: date-time, description: When the Release reached that state.}
+                    message: {type: string, description: Explains why the Release ended in that state.}
                     urgent: {type: string, description: The reason that approvers signed for an urgent release.}
-                    staysOut: {type: boolean, description: A Release of this version that is created again starts as aborted.}
+                    staysOut: {type: boolean, description: "If true, a recreated Release of this version starts as aborted."}
                     approvals: {$from: approval_records}
                     keys:
-                      description: The keys that verified its images, as name=id.
+                      description: The keys that verified the Release's images, as `name=id`.
                       type: array
                       x-kubernetes-list-type: atomic
                       items: {type: string}
                     images:
-                      description: Its images, as name=repository@digest.
+                      description: The Release's images, as `name=repository@digest`.
                       type: array
                       x-kubernetes-list-type: atomic
                       items: {type: string}

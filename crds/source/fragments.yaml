@@ -1,5 +1,8 @@
 # Schemas that several kinds share: `$from: NAME` in a source file stands for one of these, and what is written beside
 # it is added to it or takes precedence.
+#
+# In every source file, a field's description is also its row in crds/*.md. Put code in backticks. A path like
+# docs/keys.md#quotas becomes a link. If the schema has no default, a last sentence "Default: X." fills that column.
 api_version:
   description: The version of this representation of the object, rempart.dev/v1alpha1.
   type: string
@@ -39,7 +42,7 @@ provider_id_pattern:
 
 # kstatus takes an object without status.observedGeneration for reconciled. So the status has a default too, and both say -1.
 observed_generation:
-  description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+  description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
   type: integer
   format: int64
   default: -1
@@ -61,7 +64,7 @@ conditions:
         minLength: 1
         maxLength: 316
       status:
-        description: Whether it is true.
+        description: Whether the condition is true.
         type: string
         enum: ["True", "False", "Unknown"]
       observedGeneration:
@@ -86,7 +89,7 @@ conditions:
 
 # What a workload declares for its child besides the child's spec. Keys of ours are refused in status.
 child_metadata:
-  description: Labels and annotations of the child itself. Its pods get the template's.
+  description: Labels and annotations of the child object itself. Its pods get those of the template.
   type: object
   properties:
     labels:
@@ -184,7 +187,9 @@ service_address:
     message: must be like https://prometheus.monitoring:9090
 
 allow_plain_http:
-  description: Allows an http:// address. The connection is then neither encrypted nor authenticated, and carries no token.
+  description: >-
+    Allows an `http://` address. The connection is then neither encrypted nor authenticated, and carries no bearer token. Default:
+    `false`.
   type: boolean
 
 wave_selector:
@@ -192,10 +197,12 @@ wave_selector:
   x-kubernetes-map-type: atomic
   properties:
     matchLabels:
+      description: Labels that an object must have.
       type: object
       maxProperties: 20
       additionalProperties: {type: string, maxLength: 63}
     matchExpressions:
+      description: Further label requirements, all of which an object must meet.
       type: array
       maxItems: 20
       x-kubernetes-list-type: atomic
@@ -203,9 +210,10 @@ wave_selector:
         type: object
         required: [key, operator]
         properties:
-          key: {type: string, minLength: 1, maxLength: 317}
-          operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
+          key: {type: string, minLength: 1, maxLength: 317, description: The label's key.}
+          operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist], description: How the label relates to the values.}
           values:
+            description: The label's values, for `In` and `NotIn`.
             type: array
             maxItems: 100
             x-kubernetes-list-type: atomic
@@ -221,27 +229,28 @@ maintenance_windows:
     required: [start, end, timeZone]
     properties:
       days:
-        description: The days on which the window opens. Every day if unset.
+        description: >-
+          The days on which the window opens. Default: every day.
         type: array
         minItems: 1
         maxItems: 7
         x-kubernetes-list-type: set
         items: {type: string, enum: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]}
       start:
-        description: When it opens, such as "22:00".
+        description: When the window opens, such as `"22:00"`.
         type: string
         pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
       end:
-        description: When it closes. A time that is not after start is on the next day.
+        description: When the window closes. A time that is not after `start` is on the next day.
         type: string
         pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
       timeZone:
-        description: An IANA time zone, such as Europe/Paris.
+        description: An IANA time zone, such as `Europe/Paris`.
         type: string
         pattern: ^[A-Z][A-Za-z0-9_+-]{0,20}(/[A-Za-z0-9_+-]{1,20}){0,2}$
 
 approval_records:
-  description: Who approved the release, and when. It does not change after the rollout has ended.
+  description: Whose approvals count, and when they arrived. The list does not change after the rollout has ended.
   type: array
   maxItems: 16
   x-kubernetes-list-type: atomic
@@ -250,7 +259,7 @@ approval_records:
     required: [name]
     properties:
       name: {type: string, description: The approver's name in the Airlock.}
-      key: {type: string, description: The id of the approver's key.}
+      key: {type: string, description: "The ID of the approver's key."}
       at: {type: string, format: date-time, description: When the cluster received the approval.}
 
 repository:
@@ -264,7 +273,7 @@ registry_address:
   required: [host]
   properties:
     host:
-      description: Its host, with the port if it is not 443.
+      description: The registry's host, with the port if it is not 443.
       type: string
       minLength: 1
       maxLength: 253
@@ -275,7 +284,8 @@ registry_address:
       maxLength: 253
       pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
     ca:
-      description: CA certificates in PEM that verify its certificate. The system's if unset.
+      description: >-
+        CA certificates in PEM that verify the registry's certificate. Default: the system's CAs.
       type: string
       maxLength: 65536
 
@@ -292,20 +302,20 @@ evidence_signers:
     - {rule: has(self.publicKey) != has(self.keyless), message: needs either publicKey or keyless}
     properties:
       name:
-        description: A name for the key.
+        description: A name for the signer.
         type: string
         maxLength: 63
         pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
       publicKey:
-        description: An ECDSA or RSA public key in PEM, such as cosign.pub.
+        description: An ECDSA or RSA public key in PEM, such as `cosign.pub`. Set either this or `keyless`.
         type: string
         minLength: 1
         maxLength: 4096
       keyless:
-        description: The identity in a keyless Sigstore signature, instead of publicKey. Needs spec.sigstore.trustedRoot.
+        description: The identity in a keyless Sigstore signature. Needs `spec.sigstore.trustedRoot`.
         $from: keyless_identity
       signatureRepository:
-        description: Another repository of the same registry that has its signatures or attestations (COSIGN_REPOSITORY).
+        description: Another repository of the same registry that stores this signer's attestations, like `COSIGN_REPOSITORY`.
         $from: repository
 
 keyless_identity:
@@ -319,12 +329,12 @@ keyless_identity:
     message: is needed for GitHub Actions, because any repository can call a reusable workflow and get its subject
   properties:
     issuer:
-      description: The OIDC issuer, such as https://token.actions.githubusercontent.com.
+      description: The OIDC issuer, such as `https://token.actions.githubusercontent.com`.
       type: string
       minLength: 1
       maxLength: 512
     subject:
-      description: The certificate's URI or e-mail address, compared whole.
+      description: The exact URI or e-mail address in the certificate. Set either this or `subjectPattern`.
       type: string
       minLength: 1
       maxLength: 512
@@ -334,7 +344,7 @@ keyless_identity:
       minLength: 1
       maxLength: 512
     sourceRepository:
-      description: The repository that the build ran for, such as https://github.com/acme/web.
+      description: The source repository that the build ran for, such as `https://github.com/acme/web`. Required for GitHub Actions.
       type: string
       minLength: 1
       maxLength: 512

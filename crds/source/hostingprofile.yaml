@@ -37,7 +37,7 @@ spec:
           kind: {$from: kind}
           metadata: {type: object}
           spec:
-            description: The provider's system.
+            description: The provider's hosting system, and its locations.
             type: object
             required: [system, provider]
             x-kubernetes-validations:
@@ -46,42 +46,42 @@ spec:
               message: a Defunct system needs since and note, so that admins are told since when it is defunct and why
             properties:
               system:
-                description: The system's name.
+                description: The name of the hosting system.
                 type: string
                 minLength: 1
                 maxLength: 128
               provider:
-                description: Who runs it.
+                description: The company that runs the system.
                 type: string
                 minLength: 1
                 maxLength: 128
               state:
                 description: >-
-                  Live is in use. Opening is not generally available yet, but its locations count. Defunct qualifies no node.
+                  `Live`: the system is in use. `Opening`: it is not generally available yet, but its nodes qualify. `Defunct`: no
+                  node qualifies, and `since` and `note` are required.
                 type: string
                 enum: [Live, Opening, Defunct]
                 default: Live
               since:
-                description: Since when it is in that state, as precisely as is known, like 2022, 2022-11 or 2022-11-30.
+                description: >-
+                  When the system entered that state: `2022`, `2022-11` or `2022-11-30`.
                 type: string
                 maxLength: 10
                 pattern: ^[0-9]{4}(-(0[1-9]|1[0-2])(-(0[1-9]|[12][0-9]|3[01]))?)?$
               note:
-                description: >-
-                  A note for admins. For a defunct system or an expired profile, the reason, which each node's message shows.
+                description: A note for admins. If the system is defunct or the profile has expired, each node's message shows it.
                 type: string
                 minLength: 1
                 maxLength: 512
               expires:
                 description: >-
-                  After this time the profile qualifies no node, until its facts are checked again and a later date is set. No
-                  expiry if unset.
+                  From this time on, no node qualifies. Check the profile's facts again, and set a later time. The region's
+                  condition `Ready` warns 30 days ahead. Default: never.
                 type: string
                 format: date-time
                 maxLength: 64
               locations:
-                description: >-
-                  Where the system's nodes may be. Values match exactly: no prefixes, patterns or case folding.
+                description: Where the system's nodes may be. Region and zone are matched exactly, and are case-sensitive.
                 type: array
                 maxItems: 100
                 x-kubernetes-list-type: atomic
@@ -90,10 +90,10 @@ spec:
                   required: [region, zones, country]
                   properties:
                     region:
-                      description: The value that a node's label topology.kubernetes.io/region must have.
+                      description: The value of the node label `topology.kubernetes.io/region`.
                       $from: label_value
                     zones:
-                      description: The values that a node's label topology.kubernetes.io/zone may have.
+                      description: The allowed values of the node label `topology.kubernetes.io/zone`.
                       type: array
                       minItems: 1
                       maxItems: 100
@@ -101,22 +101,23 @@ spec:
                       items:
                         $from: label_value
                     country:
-                      description: The location's country, as an ISO 3166-1 alpha-2 code.
+                      description: >-
+                        The location's country: an ISO 3166-1 alpha-2 code in upper case.
                       type: string
                       pattern: ^[A-Z]{2}$
                     providerIDPattern:
                       description: >-
-                        A regular expression (RE2) searched in the node's spec.providerID; anchor it with ^ and $. If unset,
-                        the provider ID is not checked.
+                        A regular expression (RE2) that must match part of the node's `spec.providerID`. Anchor it with `^` and
+                        `$`. Default: any provider ID.
                       $from: provider_id_pattern
                     confirmed:
                       description: >-
-                        Whether the provider documents this location. If not, it qualifies no node until the SovereignRegion
-                        lists it in spec.hosting.locations.
+                        Whether the provider documents this location. If false, no node qualifies there until the SovereignRegion
+                        lists the location in `spec.hosting.locations`.
                       type: boolean
                       default: true
                     source:
-                      description: The source of this entry.
+                      description: Where this information comes from.
                       type: string
                       minLength: 1
                       maxLength: 512
@@ -127,8 +128,8 @@ spec:
                       maxLength: 512
               refuse:
                 description: >-
-                  Values of topology.kubernetes.io/region that never qualify, even if declared elsewhere. For locations of
-                  this or another provider that are easily mistaken for the listed ones.
+                  Values of `topology.kubernetes.io/region` that never qualify, even if a SovereignRegion lists them. Use it for
+                  locations that are easily mistaken for the allowed ones.
                 type: array
                 maxItems: 50
                 x-kubernetes-list-type: map
@@ -146,7 +147,7 @@ spec:
                       minLength: 1
                       maxLength: 512
               requiredNodeLabels:
-                description: Labels that a node must have to qualify, besides region and zone.
+                description: Labels that a node must have, besides region and zone. See crds/hostingprofile.md#required-node-labels.
                 type: array
                 maxItems: 8
                 x-kubernetes-list-type: map
@@ -164,8 +165,8 @@ spec:
                   properties:
                     key:
                       description: >-
-                        The label's key: topology.<domain>/<name>, or <prefix>.node-restriction.kubernetes.io/<name>, which a
-                        kubelet cannot set on its own node. The operator caches only node labels of these two forms.
+                        The label's key: `topology.<domain>/<name>` or `<prefix>.node-restriction.kubernetes.io/<name>`. A kubelet
+                        cannot set the second form on its own node.
                       type: string
                       minLength: 1
                       maxLength: 317
@@ -176,9 +177,10 @@ spec:
                         message: labels under rempart.node-restriction.kubernetes.io/ are set by Rempart itself, so they prove nothing
                       - rule: self != 'topology.kubernetes.io/region' && self != 'topology.kubernetes.io/zone'
                         reason: FieldValueInvalid
-                        message: is asked for of every node already; give its values in locations
+                        message: is always checked; list its allowed values in locations
                     values:
-                      description: The allowed values, matched exactly. Any if unset.
+                      description: >-
+                        The allowed values, matched exactly. Default: any non-empty value.
                       type: array
                       minItems: 1
                       maxItems: 20

@@ -47,7 +47,7 @@ spec:
             properties:
               name: {type: string, maxLength: 160}
           spec:
-            description: The request that is approved, copied from the TenantKey's spec.destroy, and who approves it. Immutable.
+            description: The approved request, copied from the TenantKey's `spec.destroy`, and who approves it. Immutable.
             type: object
             required: [region, namespace, name, uid, keyUID, request, requestedBy, approvedBy]
             x-kubernetes-validations:
@@ -76,11 +76,16 @@ spec:
                 minLength: 1
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
-              uid: {type: string, minLength: 1, maxLength: 128, description: The TenantKey's metadata.uid.}
-              keyUID: {type: string, minLength: 1, maxLength: 128, description: "The TenantKey's status.keyUID, which names the key in the HSM."}
-              request: {type: string, maxLength: 32, pattern: '^[a-z0-9]{8,32}$', description: The ID of the tenant's request.}
+              uid: {type: string, minLength: 1, maxLength: 128, description: "The TenantKey's `metadata.uid`."}
+              keyUID: {type: string, minLength: 1, maxLength: 128, description: "The TenantKey's `status.keyUID`, which names the key in the HSM."}
+              request:
+                description: >-
+                  The ID of the tenant's request: 8 to 32 lower-case letters and digits.
+                type: string
+                maxLength: 32
+                pattern: '^[a-z0-9]{8,32}$'
               requestedBy: {type: string, minLength: 1, maxLength: 512, description: The user who requested the destruction.}
-              approvedBy: {type: string, minLength: 1, maxLength: 512, description: The user who creates this object.}
+              approvedBy: {type: string, minLength: 1, maxLength: 512, description: The user who creates this object. Must differ from `requestedBy`.}
           status:
             description: Written only by the region's key service, which preserves conditions of other types.
             type: object
@@ -89,16 +94,16 @@ spec:
               observedGeneration: {$from: observed_generation}
               phase:
                 description: >-
-                  Scheduled (the waiting period runs), Destroying, Destroyed, Cancelled, or Suspended (nothing is destroyed until
-                  an admin approves again). The last three are final.
+                  `Scheduled` (the waiting period runs), `Destroying`, `Destroyed`, `Cancelled`, or `Suspended` (nothing is
+                  destroyed until an admin approves again). The last three are final.
                 type: string
                 maxLength: 64
               replica: {type: integer, format: int32, description: The replica of the key service that counts the waiting period.}
               approvedAt: {type: string, format: date-time, description: When the key service accepted the approval.}
               destroyAfter: {type: string, format: date-time, description: The earliest time of destruction. Downtime of the key service postpones it.}
-              destroyedAt: {type: string, format: date-time, description: When the HSM no longer listed any version.}
+              destroyedAt: {type: string, format: date-time, description: When the HSM no longer listed any version of the key.}
               versions:
-                description: The numbers of the key's versions that are destroyed.
+                description: The numbers of the key versions to destroy.
                 type: array
                 maxItems: 1000
                 x-kubernetes-list-type: atomic

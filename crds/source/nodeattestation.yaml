@@ -48,7 +48,7 @@ spec:
             required: [nodeName, envelope]
             properties:
               nodeName:
-                description: The node that it is for. The signed statement names it too.
+                description: The name of the attested node, as in the signed statement.
                 type: string
                 minLength: 1
                 maxLength: 253
@@ -57,22 +57,22 @@ spec:
                 - rule: self == oldSelf
                   message: cannot be changed; make another NodeAttestation for another node
               envelope:
-                description: A DSSE envelope (secure-systems-lab/dsse) with an in-toto statement in it.
+                description: A DSSE envelope that contains an in-toto statement.
                 type: object
                 required: [payloadType, payload, signatures]
                 properties:
                   payloadType:
-                    description: What the payload is.
+                    description: The payload's media type.
                     type: string
                     enum: [application/vnd.in-toto+json]
                   payload:
-                    description: The statement, in base64.
+                    description: The statement in base64, at most 24 KiB when decoded. See crds/nodeattestation.md#statement-format.
                     type: string
                     minLength: 4
                     maxLength: 32768
                     pattern: ^[A-Za-z0-9+/_-]+={0,2}$
                   signatures:
-                    description: One per signing key.
+                    description: One signature for each signing key.
                     type: array
                     minItems: 1
                     maxItems: 16
@@ -82,17 +82,21 @@ spec:
                       required: [sig]
                       properties:
                         keyid:
-                          description: A hint at the signing key. Verification ignores it.
+                          description: >-
+                            The SHA-256 of the signing key's DER SubjectPublicKeyInfo, in hex. It is only a hint: verification
+                            ignores it.
                           type: string
                           maxLength: 256
                         sig:
-                          description: The signature, in base64.
+                          description: The signature in base64, at most 1,024 bytes when decoded.
                           type: string
                           minLength: 4
                           maxLength: 1368
                           pattern: ^[A-Za-z0-9+/_-]+={0,2}$
           status:
-            description: Written only by the operator, which preserves conditions of other types.
+            description: >-
+              Written only by the operator, which preserves conditions of other types. The fields copied from the statement are
+              omitted until enough authorities have signed it for this node.
             type: object
             default: {observedGeneration: -1}
             properties:
@@ -101,19 +105,19 @@ spec:
                 description: The country that the node is hosted in, as an ISO 3166-1 alpha-2 code.
                 type: string
               site:
-                description: Where in that country.
+                description: The site or data center.
                 type: string
               host:
-                description: Who hosts it, by legal name.
+                description: The hosting company's legal name.
                 type: string
               pue:
-                description: The site's power usage effectiveness, as the authorities declare it.
+                description: The site's power usage effectiveness (PUE), as the authorities declare it.
                 type: number
               renewablePercent:
                 description: The site's share of renewable energy, as the authorities declare it.
                 type: number
               reportingYear:
-                description: The year that pue and renewablePercent are for.
+                description: The year that `pue` and `renewablePercent` describe.
                 type: integer
                 format: int32
               issuedAt:
@@ -126,8 +130,8 @@ spec:
                 format: date-time
               validUntil:
                 description: >-
-                  The effective expiry: the earliest of expiresAt, the region's maxAge, and the expiry of the authority keys
-                  that the threshold needs.
+                  The effective expiry: the earliest of `expiresAt`, the region's `maxAge`, and the `validUntil` of the
+                  authorities that the threshold needs.
                 type: string
                 format: date-time
               authorities:

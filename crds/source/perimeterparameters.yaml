@@ -30,56 +30,58 @@ spec:
           kind: {$from: kind}
           metadata: {type: object}
           spec:
-            description: Sets, stored as maps from member to true for constant-time lookups.
+            description: >-
+              The values that the admission policies read. Each set is a map from its members to `true`, for constant-time
+              lookups.
             type: object
             required: [nodes, registries, released]
             properties:
               # Atomic: an owner for each of thousands of keys would double the object.
               nodes:
-                description: Names of the region's qualified nodes.
+                description: The names of the region's qualified nodes. During a pause, also those of its lost nodes.
                 type: object
                 maxProperties: 20000
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: boolean}
               # Not required: what an operator of before it wrote has none.
               namespaces:
-                description: Names of the region's namespaces.
+                description: The names of the region's namespaces, for rules on cluster-scoped objects that refer to a namespace.
                 type: object
                 maxProperties: 20000
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: boolean}
               registries:
-                description: Registries that images may come from.
+                description: The registry hosts that images may come from.
                 type: object
                 maxProperties: 100
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: boolean}
               released:
-                description: Digests of the images that are released to the region.
+                description: The digests of the images that are released to the region.
                 type: object
                 maxProperties: 10000
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: boolean}
               restricted:
-                description: Digests that may not run everywhere, each with its started waves and its releases.
+                description: The digests that may not run in every namespace (RP-304). Each maps to its started waves and its releases.
                 type: object
                 maxProperties: 20000
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: array, x-kubernetes-list-type: atomic, items: {type: string}}
               waves:
-                description: Namespaces, each with its wave of each airlock.
+                description: During a rollout, maps each namespace to its wave in each airlock.
                 type: object
                 maxProperties: 20000
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: array, x-kubernetes-list-type: atomic, items: {type: string}}
               channels:
-                description: Channels, each with the repositories whose images the operator writes into workloads.
+                description: Maps each channel to the repositories whose images the operator writes into workloads.
                 type: object
                 maxProperties: 20000
                 x-kubernetes-map-type: atomic
                 additionalProperties: {type: array, x-kubernetes-list-type: atomic, items: {type: string}}
               running:
-                description: Namespaces, each with the restricted releases whose pods controllers may replace there.
+                description: Maps each namespace to the restricted releases whose pods controllers may replace there.
                 type: object
                 maxProperties: 20000
                 x-kubernetes-map-type: atomic

@@ -40,19 +40,19 @@ spec:
           kind: {$from: kind}
           metadata: {type: object}
           spec:
-            description: What is released. Images, chart, version, channel and airlock cannot change.
+            description: What is released, and the controls of its rollout.
             type: object
             required: [airlock, channel, version, images]
             x-kubernetes-validations:
             - rule: "!has(oldSelf.attempt) || (has(self.attempt) && self.attempt >= oldSelf.attempt)"
               fieldPath: .attempt
-              message: "cannot go down: approvals of the attempts before would count again"
+              message: "cannot be lowered, because approvals of earlier attempts would count again"
             - rule: has(self.chart) == has(oldSelf.chart)
               fieldPath: .chart
               message: cannot be changed; make another Release
             properties:
               airlock:
-                description: The Airlock whose rules apply.
+                description: The Airlock whose policy applies.
                 type: string
                 minLength: 1
                 maxLength: 253
@@ -60,12 +60,12 @@ spec:
                 x-kubernetes-validations:
                 - {rule: self == oldSelf, message: cannot be changed; make another Release}
               channel:
-                description: The channel that workloads follow, such as web. Its versions only increase.
+                description: The channel that workloads follow, such as `web`. Its versions only increase.
                 $from: label_value
                 x-kubernetes-validations:
                 - {rule: self == oldSelf, message: cannot be changed; make another Release}
               version:
-                description: A semantic version, such as 2.4.1.
+                description: A semantic version, such as `2.4.1`.
                 type: string
                 minLength: 1
                 maxLength: 128
@@ -73,7 +73,7 @@ spec:
                 x-kubernetes-validations:
                 - {rule: self == oldSelf, message: cannot be changed; make another Release}
               images:
-                description: The images, each by its digest.
+                description: The images, each pinned by digest.
                 type: array
                 minItems: 1
                 maxItems: 50
@@ -86,63 +86,69 @@ spec:
                   required: [name, ref]
                   properties:
                     name:
-                      description: The image's name in a workload's spec.update.images.
+                      description: The image's name, which a TenantWorkload's `spec.update.images` refers to.
                       $from: label_value
                     ref:
-                      description: Repository and digest, without the registry's host, such as acme/web@sha256:….
+                      description: The repository and digest, without the registry's host, such as `acme/web@sha256:…`. A tag is rejected.
                       type: string
                       minLength: 1
                       maxLength: 325
                       pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64}$
               chart:
                 description: >-
-                  The Helm chart that installs the images. Approvers review what it changes. Workloads get it from Helm or Flux,
-                  and the operator writes no images into them.
+                  The Helm chart that installs the images. Approvers review what it changes. Helm or Flux installs it, and the
+                  operator writes no images into its workloads. See docs/airlock-chart-review.md.
                 type: object
                 required: [ref]
                 x-kubernetes-validations:
                 - {rule: self == oldSelf, message: cannot be changed; make another Release}
                 properties:
                   ref:
-                    description: Repository and digest, without the registry's host, such as acme/charts/web@sha256:….
+                    description: The repository and digest, without the registry's host, such as `acme/charts/web@sha256:…`.
                     type: string
                     minLength: 1
                     maxLength: 325
                     pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64}$
                   version:
-                    description: The version in its Chart.yaml. spec.version if unset.
+                    description: >-
+                      The version in the chart's `Chart.yaml`. Default: `spec.version`.
                     type: string
                     minLength: 1
                     maxLength: 128
                     pattern: ^v?[0-9]{1,9}(\.[0-9]{1,9}){0,2}(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?(\+[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?$
               urgent:
-                description: The release overtakes one that is rolling out. Approvers sign this field, so a change needs new approvals.
+                description: >-
+                  Lets the release overtake one that is rolling out. Approvers sign this field, so a change needs new approvals.
+                  See docs/airlock-operations.md#urgent-fixes.
                 type: object
                 required: [reason]
                 properties:
                   reason:
-                    description: Why it is urgent.
+                    description: Why the release is urgent.
                     type: string
                     minLength: 1
                     maxLength: 200
                   soak:
-                    description: No wave soaks for longer than this. 10m if unset.
+                    description: >-
+                      The longest soak time of any wave. Default: `10m`.
                     $from: duration
                   ignoreWindows:
-                    description: It also rolls out outside maintenance windows.
+                    description: >-
+                      Also rolls out outside maintenance windows. Default: `false`.
                     type: boolean
               paused:
-                description: While true, no further workload gets the release.
+                description: >-
+                  Pauses the rollout: no more workloads are updated. Default: `false`.
                 type: boolean
               aborted:
                 description: >-
-                  If true, workloads roll back to the previous release. An aborted release needs new approvals, for a higher
-                  attempt.
+                  Rolls workloads back to the previous release. A retry needs a higher `attempt`, and new approvals. Default:
+                  `false`.
                 type: boolean
               attempt:
                 description: >-
-                  Set it above status.attempt to retry a release after a rollback or an abort. After an abort, approvals are
-                  valid for one attempt only.
+                  Set it above `status.attempt` to retry a release that was rolled back or aborted. The retry needs new approvals.
+                  The value cannot be lowered. Default: `1`.
                 type: integer
                 format: int32
                 minimum: 1
@@ -154,16 +160,22 @@ spec:
             properties:
               observedGeneration: {$from: observed_generation}
               evaluation:
-                description: What the evaluator found in the quarantine. The conditions Evaluated and Promoted sum it up.
+                description: >-
+                  With a quarantine, the result of evaluating the release evidence. The conditions `Evaluated` and `Promoted`
+                  summarize it.
                 type: object
                 properties:
-                  uid: {description: "The metadata.uid of the Release that it is about.", type: string, maxLength: 64}
-                  attempt: {description: The attempt that it is about., type: integer, format: int32}
-                  rules: {description: "The digest of the Airlock's rules that were applied.", type: string, maxLength: 64}
-                  result: {description: "The worst of its checks, by the newest evidence.", type: string, enum: [Passed, Failed, Error]}
-                  message: {description: 'The result, in words.', type: string, maxLength: 1024}
+                  uid: {description: The `metadata.uid` of the evaluated Release., type: string, maxLength: 64}
+                  attempt: {description: The attempt that was evaluated., type: integer, format: int32}
+                  rules: {description: "The digest of the Airlock's policy that was applied.", type: string, maxLength: 64}
+                  result:
+                    description: The worst result of the evidence checks, based on the newest evidence.
+                    type: string
+                    enum: [Passed, Failed, Error]
+                  message: {description: Explains the result of the evaluation., type: string, maxLength: 1024}
                   checks:
-                    description: One per image and kind of evidence that the Airlock requires.
+                    description: >-
+                      The evidence checks: one for each image and each kind of evidence that the Airlock requires.
                     type: array
                     maxItems: 202
                     x-kubernetes-list-type: atomic
@@ -171,11 +183,14 @@ spec:
                       type: object
                       required: [name, result, reason]
                       properties:
-                        image: {description: "The image's name in spec.images.", type: string, maxLength: 63}
-                        name: {description: What is checked., type: string, enum: [source, signature, sbom, provenance, vulnerabilities]}
-                        result: {description: Error means that the result is unknown., type: string, enum: [Passed, Failed, Error]}
-                        reason: {description: "Why, as one CamelCase word.", type: string, maxLength: 63}
-                        message: {description: 'Why, in words.', type: string, maxLength: 1024}
+                        image: {description: "The image's name in `spec.images`.", type: string, maxLength: 63}
+                        name: {description: The kind of evidence., type: string, enum: [source, signature, sbom, provenance, vulnerabilities]}
+                        result:
+                          description: The result of this evidence check. `Error` means that it is unknown.
+                          type: string
+                          enum: [Passed, Failed, Error]
+                        reason: {description: "The cause of the result, as one CamelCase word.", type: string, maxLength: 63}
+                        message: {description: Explains the result of this evidence check., type: string, maxLength: 1024}
                         evidence:
                           description: The digests of the blobs that the check used. An approval pins them.
                           type: array
@@ -183,40 +198,40 @@ spec:
                           x-kubernetes-list-type: atomic
                           items: {type: string, maxLength: 71}
                   findings:
-                    description: How many vulnerabilities of each severity the newest reports have, without those that VEX dismisses.
+                    description: The number of vulnerabilities of each severity in the newest reports, without those that VEX dismisses.
                     type: object
                     maxProperties: 5
                     additionalProperties: {type: integer, format: int32}
                   blocking:
-                    description: The first 200 ids of the vulnerabilities above maxSeverity, and of the gaps in its scans.
+                    description: The first 200 IDs of vulnerabilities above `maxSeverity`, and of gaps in the scans.
                     type: array
                     maxItems: 200
                     x-kubernetes-list-type: atomic
                     items: {type: string, maxLength: 128}
                   accepted:
-                    description: The findings that approvers accepted, while that has not expired.
+                    description: The findings that approvers have accepted, until the acceptance expires.
                     type: array
                     maxItems: 200
                     x-kubernetes-list-type: atomic
                     items:
                       type: object
                       properties:
-                        id: {description: "The vulnerability.", type: string, maxLength: 128}
-                        by: {description: "The approver.", type: string, maxLength: 63}
-                        reason: {description: "Why, in the approver's words.", type: string, maxLength: 200}
-                        until: {description: When it expires., type: string, format: date-time}
+                        id: {description: "The vulnerability's ID.", type: string, maxLength: 128}
+                        by: {description: The approver who accepted it., type: string, maxLength: 63}
+                        reason: {description: The reason that the approver gave., type: string, maxLength: 200}
+                        until: {description: When the acceptance expires., type: string, format: date-time}
                   promotion:
                     description: Whether the images were copied to the region's registry.
                     type: object
                     properties:
-                      reason: {description: "Promoted, or what it waits for, as one CamelCase word.", type: string, maxLength: 63}
-                      message: {description: 'The same, in words.', type: string, maxLength: 1024}
+                      reason: {description: "`Promoted`, or what the promotion waits for, as one CamelCase word.", type: string, maxLength: 63}
+                      message: {description: Explains the state of the promotion., type: string, maxLength: 1024}
               state:
-                description: The release's state.
+                description: The release's state. See crds/airlock.md#release-states.
                 type: string
                 enum: [Pending, Waiting, RollingOut, Paused, RolledOut, GoingBack, WentBack, Stopped, Aborted, Superseded]
               message:
-                description: What it waits for, or why it is in this state.
+                description: What the release waits for, or why it is in this state.
                 type: string
                 maxLength: 1024
               attempt:
@@ -225,8 +240,8 @@ spec:
                 format: int32
               uid:
                 description: >-
-                  The metadata.uid of the Release that this status describes. A status copied from another Release admits
-                  nothing.
+                  The `metadata.uid` of the Release that this status describes. A status copied from another Release admits no
+                  image.
                 type: string
                 maxLength: 64
               region:
@@ -234,15 +249,15 @@ spec:
                 type: string
                 maxLength: 63
               approvers:
-                description: Approvers with a valid approval.
+                description: The approvers whose approvals count, or counted when the rollout ended.
                 type: array
                 maxItems: 16
                 x-kubernetes-list-type: set
                 items: {type: string}
               approvals: {$from: approval_records}
-              since: {type: string, format: date-time, description: When it entered its state.}
+              since: {type: string, format: date-time, description: When the release entered its current state.}
               keys:
-                description: The keys that verified its images.
+                description: Which key verified each image.
                 type: array
                 maxItems: 800
                 x-kubernetes-list-type: atomic
@@ -250,12 +265,12 @@ spec:
                   type: object
                   required: [image, name, id, trusted]
                   properties:
-                    image: {type: string, description: The image's name in spec.images.}
-                    name: {type: string, description: The key's name in the Airlock at that time.}
-                    id: {type: string, description: "The id of the key or keyless identity, or unsigned."}
+                    image: {type: string, description: "The image's name in `spec.images`."}
+                    name: {type: string, description: "The signer's name in the Airlock when the image was verified."}
+                    id: {type: string, description: "The ID of the key or keyless identity, or `unsigned`."}
                     trusted: {type: boolean, description: Whether the Airlock still accepts this key for the image.}
               waves:
-                description: Progress by wave.
+                description: The progress of each wave.
                 type: array
                 maxItems: 20
                 x-kubernetes-list-type: map
@@ -269,13 +284,16 @@ spec:
                       description: The wave's state.
                       type: string
                       enum: [Waiting, Empty, Updating, Soaking, Done, Broken]
-                    started: {type: string, format: date-time, description: When its first workload got the release.}
-                    soakStarted: {type: string, format: date-time, description: When its soak began.}
-                    soakUntil: {type: string, format: date-time, description: When it is done if nothing breaks.}
-                    updated: {type: integer, format: int32, description: Workloads that are ready with the release.}
-                    total: {type: integer, format: int32, description: Workloads of the wave.}
+                    started: {type: string, format: date-time, description: "When the wave's first workload was updated."}
+                    soakStarted: {type: string, format: date-time, description: "When the wave's soak time began."}
+                    soakUntil: {type: string, format: date-time, description: "When the soak time ends, if nothing fails."}
+                    updated: {type: integer, format: int32, description: The number of workloads that are updated and ready.}
+                    total:
+                      description: The number of workloads in the wave, without those that failed or were skipped.
+                      type: integer
+                      format: int32
                     workloads:
-                      description: The workloads that block the wave, were left out or failed. A release names at most 1,000.
+                      description: The workloads that block the wave, were skipped or failed. A Release lists at most 1,000 in all.
                       type: array
                       maxItems: 1000
                       x-kubernetes-list-type: atomic
@@ -283,15 +301,24 @@ spec:
                         type: object
                         required: [name, state, reason]
                         properties:
-                          name: {type: string, description: "namespace/name of a TenantWorkload, namespace/kind/name, or namespace/* for all."}
-                          state: {type: string, enum: [Blocking, LeftOut, Failed], description: What it means for the wave.}
-                          reason: {type: string, description: Why.}
-                          runs: {type: string, description: The Release whose images its template has.}
-                    unnamed: {type: integer, format: int32, description: How many more are omitted from the list.}
+                          name:
+                            description: >-
+                              `namespace/name` for a TenantWorkload, `namespace/kind/name` for another workload, or `namespace/*`
+                              for a whole namespace.
+                            type: string
+                          state:
+                            description: >-
+                              `Blocking`: the wave waits for the workload. `LeftOut`: it was skipped, and catches up when it can.
+                              `Failed`: the release failed in it.
+                            type: string
+                            enum: [Blocking, LeftOut, Failed]
+                          reason: {type: string, description: "Why the workload is in this state. See docs/airlock.md#stuck-rollouts."}
+                          runs: {type: string, description: "The Release whose images are in the workload's pod template."}
+                    unnamed: {type: integer, format: int32, description: How many more workloads are omitted from `workloads`.}
                     excused:
                       description: >-
-                        Workloads, as namespace/name, that are unready for reasons other than the release. They do not count
-                        against it.
+                        The workloads, as `namespace/name`, that are unready for reasons other than the release. They do not count
+                        as failures.
                       type: array
                       maxItems: 1000
                       x-kubernetes-list-type: atomic
@@ -308,17 +335,20 @@ spec:
                         properties:
                           name: {type: string, description: The metric check's name.}
                           answer:
-                            description: Whether the value is within bounds. Unknown if there is no usable result.
+                            description: Whether the value is within its bounds. `Unknown` if the query gave no usable result.
                             type: string
                             enum: ["Yes", "No", Unknown]
-                          value: {type: string, maxLength: 64, description: The last value.}
+                          value: {type: string, maxLength: 64, description: "The query's last value."}
                           wanted: {type: string, maxLength: 128, description: The required bounds.}
                           message: {type: string, maxLength: 1024, description: Why the result is unknown.}
-                          failures: {type: integer, format: int32, description: Consecutive failures.}
+                          failures: {type: integer, format: int32, description: The number of consecutive failures.}
                           asked: {type: string, format: date-time, description: When the query last ran.}
-                    heldSince: {type: string, format: date-time, description: Since when the soak has been paused by a metric check or a lack of pods.}
+                    heldSince:
+                      description: When the soak time was paused, by a metric check or because no pod runs the release.
+                      type: string
+                      format: date-time
                     held:
-                      description: How long it was paused before.
+                      description: How long the soak time was paused before `heldSince`.
                       type: string
                       maxLength: 40
               notices:
@@ -331,17 +361,18 @@ spec:
                   type: object
                   required: [event, to, state, since]
                   properties:
-                    event: {type: string, maxLength: 63, description: What happened.}
+                    event: {type: string, maxLength: 63, description: The event that is notified.}
                     to: {type: string, maxLength: 63, description: The recipient's name in the Airlock.}
-                    attempt: {type: integer, format: int32, description: The attempt that it is about.}
+                    attempt: {type: integer, format: int32, description: "The release's attempt in which the event happened."}
                     state:
                       description: >-
-                        Waiting (for a retry), Sending, Sent, or Failed (given up, also if it is unknown whether it arrived).
+                        The delivery state. `Waiting` means that it will be retried. `Failed` means that the operator gave up, or
+                        does not know whether it arrived.
                       type: string
                       enum: [Waiting, Sending, Sent, Failed]
-                    since: {type: string, format: date-time, description: When it happened.}
-                    tries: {type: integer, format: int32, description: Delivery attempts.}
-                    tried: {type: string, format: date-time, description: The last delivery attempt.}
+                    since: {type: string, format: date-time, description: When the event happened.}
+                    tries: {type: integer, format: int32, description: The number of delivery attempts.}
+                    tried: {type: string, format: date-time, description: The time of the last delivery attempt.}
                     message: {type: string, maxLength: 1024, description: Why delivery failed.}
               conditions:
                 $from: conditions

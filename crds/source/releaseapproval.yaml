@@ -34,20 +34,22 @@ spec:
           kind: {$from: kind}
           metadata: {type: object}
           spec:
-            description: The release, and the signed statement about it.
+            description: The signed statement, and the Release that it approves.
             type: object
             required: [envelope]
             x-kubernetes-validations:
             - {rule: has(self.release) != has(self.restores), message: needs either release or restores}
             properties:
               restores:
-                description: Instead of release, the Airlock whose channels the statement restores in a new cluster.
+                description: >-
+                  The name of the Airlock whose releases the statement restores in a new cluster. `kubectl rempart release
+                  restore` sets it instead of `release`. See docs/airlock-operations.md#restore-a-cluster.
                 type: string
                 minLength: 1
                 maxLength: 253
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
               release:
-                description: The Release that it is for. The signed statement names it too.
+                description: The name of the approved Release, as in the signed statement. Set either this or `restores`.
                 type: string
                 minLength: 1
                 maxLength: 253
@@ -56,12 +58,12 @@ spec:
                 - rule: self == oldSelf
                   message: cannot be changed; make another ReleaseApproval for another release
               envelope:
-                description: A DSSE envelope (secure-systems-lab/dsse) with an in-toto statement in it.
+                description: A DSSE envelope that contains an in-toto statement.
                 type: object
                 required: [payloadType, payload, signatures]
                 properties:
                   payloadType:
-                    description: What the payload is.
+                    description: The payload's media type.
                     type: string
                     enum: [application/vnd.in-toto+json]
                   payload:
@@ -71,7 +73,7 @@ spec:
                     maxLength: 122880
                     pattern: ^[A-Za-z0-9+/_-]+={0,2}$
                   signatures:
-                    description: One per signing key.
+                    description: One signature for each signing key.
                     type: array
                     minItems: 1
                     maxItems: 16
@@ -81,7 +83,8 @@ spec:
                       required: [sig]
                       properties:
                         keyid:
-                          description: A hint at the signing key. Verification ignores it.
+                          description: >-
+                            The ID of the signing key. It is only a hint: verification ignores it.
                           type: string
                           maxLength: 256
                         sig:

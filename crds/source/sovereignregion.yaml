@@ -47,7 +47,7 @@ spec:
           kind: {$from: kind}
           metadata: {type: object}
           spec:
-            description: Which nodes are in the region.
+            description: Which nodes are in the region, and the admission rules for its namespaces.
             type: object
             required: [country, hosting]
             # One transition rule for each allow-list that allows everything when it is empty or absent. They are here and not
@@ -337,30 +337,31 @@ spec:
               message: names an allow-list or a section that is set; remove its name from spec.unrestricted
             properties:
               country:
-                description: The country that the region's nodes must be in, as an ISO 3166-1 alpha-2 code.
+                description: >-
+                  The country that the region's nodes must be in: an ISO 3166-1 alpha-2 code in upper case, such as `FR`. With a
+                  wrong code, no node qualifies.
                 type: string
                 pattern: ^[A-Z]{2}$
               hosting:
-                description: Where the nodes are, and what happens when one leaves.
+                description: Where the nodes are hosted, and what happens when a node stops qualifying. Set `profile`, `locations` or both.
                 type: object
                 x-kubernetes-validations:
                 - rule: has(self.locations) || has(self.profile)
                   reason: FieldValueRequired
-                  message: give locations, or the profile of a hosting system that has them, or both
+                  message: set locations, profile or both
                 properties:
                   profile:
                     description: >-
-                      The HostingProfile of the nodes' provider. A node must match its locations and required labels, and must
-                      not be in a region that it refuses.
+                      The HostingProfile of your provider. A node must match the profile's locations and required labels, and must
+                      not be in a location that the profile refuses. See crds/hostingprofile.md.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   locations:
                     description: >-
-                      Where nodes may be. A node qualifies if its region and zone labels equal a location in the region's
-                      country and its provider ID matches the pattern, if any. With a profile, a node must match both. Listing
-                      an unconfirmed location of the profile here confirms it.
+                      The allowed node locations. A node qualifies if it matches a location in the region's country. With a
+                      profile, it must match the profile too. Listing an unconfirmed location of the profile here confirms it.
                     type: array
                     minItems: 1
                     maxItems: 100
@@ -370,10 +371,10 @@ spec:
                       required: [region, zones, country]
                       properties:
                         region:
-                          description: The value that a node's label topology.kubernetes.io/region must have.
+                          description: The exact, case-sensitive value of the node label `topology.kubernetes.io/region`.
                           $from: label_value
                         zones:
-                          description: The values that a node's label topology.kubernetes.io/zone may have.
+                          description: The allowed values of the node label `topology.kubernetes.io/zone`, matched exactly.
                           type: array
                           minItems: 1
                           maxItems: 100
@@ -381,21 +382,23 @@ spec:
                           items:
                             $from: label_value
                         country:
-                          description: The location's country, as an ISO 3166-1 alpha-2 code.
+                          description: >-
+                            The location's country, as an ISO 3166-1 alpha-2 code. If it differs from `spec.country`, the
+                            location's nodes do not qualify.
                           type: string
                           pattern: ^[A-Z]{2}$
                         providerIDPattern:
                           description: >-
-                            A regular expression (RE2) searched in the node's spec.providerID; anchor it with ^ and $. If
-                            unset, the provider ID is not checked.
+                            A regular expression (RE2) that must match part of the node's `spec.providerID`. Anchor it with `^`
+                            and `$`. Default: any provider ID.
                           $from: provider_id_pattern
                   attestation:
-                    description: Who may sign statements of where a node is hosted; see NodeAttestation.
+                    description: Who may sign NodeAttestations, which state where a node is hosted. See crds/sovereignregion.md#attestation.
                     type: object
                     x-kubernetes-validations:
                     - rule: 'has(self.authorities) ? self.threshold <= size(self.authorities) : !self.required'
                       reason: FieldValueInvalid
-                      message: where attestations are required, authorities must be named, at least as many as threshold says
+                      message: required attestations need authorities; list at least as many as threshold
                     properties:
                       required:
                         description: Whether a node without a valid attestation is outside the region.
@@ -403,8 +406,8 @@ spec:
                         default: false
                       maxAge:
                         description: >-
-                          How long after its issue an attestation is valid at most, such as 720h. If unset, only its own
-                          expiry applies.
+                          How long after `issuedAt` an attestation stays valid, unless it expires earlier. Must be greater than
+                          zero, such as `720h`. Default: no limit.
                         $from: duration
                         x-kubernetes-validations:
                         - rule: duration(self) > duration('0s')
@@ -417,7 +420,7 @@ spec:
                         maximum: 16
                         default: 1
                       authorities:
-                        description: Who may attest. Each has a key of its own.
+                        description: Who may sign attestations. Each authority needs a different name and key. Needed if `required` is true.
                         type: array
                         minItems: 1
                         maxItems: 16
@@ -435,21 +438,23 @@ spec:
                             message: must be one PEM block "PUBLIC KEY", and never a private key
                           properties:
                             name:
-                              description: The authority's name in messages.
+                              description: The authority's name in messages. It may have letters, digits, `-`, `_` and `.`.
                               $from: label_value
                             publicKey:
                               description: >-
-                                Its public key in PEM: Ed25519, ECDSA P-256 or P-384, or RSA of 2048 to 8192 bits, whose
-                                signatures are RSA-PSS with SHA-256.
+                                The authority's public key in PEM: Ed25519, ECDSA P-256 or P-384, or RSA of 2048 to 8192 bits. RSA
+                                signatures use PSS with SHA-256.
                               type: string
                               maxLength: 4096
                             validUntil:
-                              description: After this time its signatures are invalid, even earlier ones.
+                              description: After this time, none of the authority's signatures count, including earlier ones.
                               type: string
                               format: date-time
                               maxLength: 64
                   onLoss:
-                    description: What happens to tenants' pods on a node that is no longer qualified.
+                    description: >-
+                      What happens to tenants' pods on a node that stops qualifying. See
+                      crds/sovereignregion.md#node-loss-and-eviction.
                     type: object
                     # In full, because rules judge a default as it is written, without those within.
                     default: {action: Evict, gracePeriod: 30s, deadline: 10m}
@@ -460,48 +465,56 @@ spec:
                       message: deadline must not be shorter than gracePeriod
                     properties:
                       action:
-                        description: Evict moves the pods to qualified nodes. Cordon only blocks new pods; running pods stay.
+                        description: >-
+                          `Evict` evicts the pods, so that they restart on qualified nodes. `Cordon` only blocks new pods; running
+                          pods stay.
                         type: string
                         enum: [Evict, Cordon]
                         default: Evict
                       gracePeriod:
-                        description: How long a node may be unqualified before its pods are evicted, like 30s or 1m30s.
+                        description: How long a node may be unqualified before its pods are evicted.
                         default: 30s
                         $from: duration
                       deadline:
-                        description: How long after the loss PodDisruptionBudgets are honored. Remaining pods are then deleted.
+                        description: >-
+                          How long after the loss of a node evictions respect PodDisruptionBudgets. The remaining pods are then
+                          deleted. Must be at least `gracePeriod`.
                         default: 10m
                         $from: duration
                       holdBelowPercent:
                         description: >-
-                          A mass loss is held until an admin confirms it, if fewer than this percentage of the region's nodes
-                          of the last 24 hours still qualify. Nodes that have moved are never held. 50 if unset; 0 holds nothing.
+                          If fewer than this percentage of the region's nodes still qualify, evictions wait until an admin
+                          confirms the loss. Nodes that have moved are always evicted. 0 turns this off. See
+                          crds/sovereignregion.md#mass-loss. Default: `50`.
                         type: integer
                         format: int32
                         minimum: 0
                         maximum: 100
                       confirmedUntil:
                         description: >-
-                          Confirms the held loss of the nodes that were lost up to this time. Copy it from status.hold.lastLoss,
-                          or run kubectl rempart confirm-loss. It has no effect while it is in the future.
+                          Confirms a held mass loss, for the nodes that were lost up to this time. Copy it from
+                          `status.hold.lastLoss`, or run `kubectl rempart confirm-loss`. A time in the future has no effect.
                         type: string
                         format: date-time
                   taintOutsideNodes:
-                    description: Whether nodes outside every region get the taint rempart.dev/outside with effect NoSchedule.
+                    description: >-
+                      Taints the nodes that are in no region with `rempart.dev/outside=true:NoSchedule`. See
+                      crds/sovereignregion.md#node-labels-and-taints.
                     type: boolean
                     default: false
               enforcement:
                 description: >-
-                  What the API server does with requests that violate the region's rules. Audit records them in the audit log,
-                  Warn also warns the client, Enforce denies them. TenantWorkloads are placed, and moved off lost nodes, in
-                  every mode.
+                  What the API server does with a request that violates a rule. `Audit` records it in the API server audit log,
+                  `Warn` also warns the client, and `Enforce` denies it. In every mode, TenantWorkloads run only in the region and
+                  are evicted from lost nodes.
                 type: string
                 enum: [Audit, Warn, Enforce]
                 default: Audit
               pause:
                 description: >-
-                  An emergency pause, set by kubectl rempart pause. Nothing is evicted or rolled out, most rules only warn, and
-                  lost nodes serve as before. The operator removes it when it expires. Do not commit it to Git.
+                  An emergency pause: nothing is evicted or rolled out, most rules only warn, and pods keep running on lost nodes.
+                  `kubectl rempart pause` sets it, and the operator removes it when it expires. Keep it out of Git. See
+                  docs/emergency.md.
                 type: object
                 required: [since, until, reason]
                 x-kubernetes-validations:
@@ -511,25 +524,27 @@ spec:
                   message: until must be after since, by at most 7 days
                 properties:
                   since: {type: string, format: date-time, description: When the pause began.}
-                  until: {type: string, format: date-time, description: When the pause ends.}
-                  reason: {type: string, minLength: 1, maxLength: 256, description: 'Why, for the status and the report.'}
+                  until: {type: string, format: date-time, description: "When the pause ends, at most 7 days after `since`."}
+                  reason: {type: string, minLength: 1, maxLength: 256, description: Why the region is paused. The status and the report show it.}
               language:
-                description: The language of denials, reports, events and the matching conditions.
+                description: >-
+                  The language of denials, reports, events and conditions. Reasons, API server messages and field validation
+                  errors stay in English.
                 type: string
                 enum: [en, fr]
                 default: en
               podSecurity:
                 description: >-
-                  The Pod Security admission level of the region's namespaces, set through their pod-security.kubernetes.io/
-                  labels: audit in Audit mode, also warn in Warn mode, also enforce in Enforce mode. Unmanaged leaves these
-                  labels alone.
+                  The Pod Security Admission level of the region's namespaces. The operator sets their
+                  `pod-security.kubernetes.io` labels: `audit` in Audit mode, also `warn` in Warn mode, and also `enforce` in
+                  Enforce mode. `Unmanaged` leaves these labels alone.
                 type: string
                 enum: [Restricted, Baseline, Unmanaged]
                 default: Restricted
               namespaceSelector:
                 description: >-
-                  A label selector for the region's namespaces. If unset, those whose label rempart.dev/region names the
-                  region.
+                  A label selector for the region's namespaces. It must not select every namespace. Default: those whose label
+                  `rempart.dev/region` has the region's name.
                 type: object
                 minProperties: 1
                 x-kubernetes-map-type: atomic
@@ -541,7 +556,7 @@ spec:
                     maxProperties: 20
                     additionalProperties: {type: string, maxLength: 63, pattern: '^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$'}
                   matchExpressions:
-                    description: Further label requirements.
+                    description: Further label requirements, all of which a namespace must meet.
                     type: array
                     minItems: 1
                     maxItems: 20
@@ -556,7 +571,7 @@ spec:
                         message: In and NotIn need values, Exists and DoesNotExist take none
                       properties:
                         key:
-                          description: A label's key.
+                          description: The label's key.
                           type: string
                           minLength: 1
                           maxLength: 316
@@ -566,28 +581,31 @@ spec:
                           type: string
                           enum: [In, NotIn, Exists, DoesNotExist]
                         values:
-                          description: For In and NotIn.
+                          description: The label's values, for `In` and `NotIn`.
                           type: array
                           maxItems: 100
                           x-kubernetes-list-type: atomic
                           items: {type: string, maxLength: 63, pattern: '^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$'}
               exemptNamespaces:
-                description: Namespaces exempt from all rules, besides kube-system and Rempart's own.
+                description: >-
+                  Namespaces that are exempt from the rules, besides `kube-system` and Rempart's own. With `access.support`,
+                  support tokens still expire there (RP-710).
                 type: array
                 maxItems: 100
                 x-kubernetes-list-type: set
                 items: {$from: object_name}
               helmRevision:
                 description: >-
-                  Set by Rempart's chart. An update that lowers it is a helm rollback, which may remove allow-lists without naming
-                  them in unrestricted.
+                  Set by Rempart's chart. An update that lowers it is a `helm rollback`, which may remove allow-lists without
+                  naming them in `unrestricted`.
                 type: integer
                 format: int32
                 minimum: 1
               unrestricted:
                 description: >-
-                  Allow-lists or sections that are removed on purpose, like access.exec. An update that removes the last entry of a list,
-                  and so would allow everything, is denied unless the list is named here. It has no other effect.
+                  Allow-lists or sections that you remove on purpose. Removing the last entry of an allow-list would allow
+                  everything, so the API server denies that update unless the list is named here. See
+                  docs/rules.md#removing-the-last-entry-of-an-allow-list.
                 type: array
                 maxItems: 32
                 x-kubernetes-list-type: set
@@ -620,13 +638,14 @@ spec:
                   - storage.provisioners
                   - storage.snapshotClasses
               images:
-                description: Which images pods may run. Any if unset.
+                description: >-
+                  Which images pods may run. Default: any image.
                 type: object
                 properties:
                   registries:
                     description: >-
-                      Allowed registries (registry.example, registry.example:5000) or paths below them
-                      (registry.example/team). Any if empty. Docker Hub is docker.io.
+                      The allowed registries (`registry.example`, `registry.example:5000`), or paths below them
+                      (`registry.example/team`). An image name without a registry means `docker.io`. Default: any.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
@@ -636,51 +655,58 @@ spec:
                     type: boolean
                     default: true
                   requireRelease:
-                    description: Whether an image's digest must be a released one.
+                    description: Whether an image's digest must be listed in `released`, or admitted by an Airlock.
                     type: boolean
                     default: false
                   released:
-                    description: Digests of the images that are released to the region.
+                    description: The digests (`sha256:…`) of images that may run without an Airlock's release.
                     type: array
                     maxItems: 10000
                     x-kubernetes-list-type: atomic
                     items: {$from: image_digest}
               storage:
-                description: Where tenants' volumes may be. Unrestricted if unset.
+                description: >-
+                  Which storage tenants may use. Default: any storage.
                 type: object
                 x-kubernetes-validations:
                 - rule: '!has(self.provisioners) || size(self.provisioners) == 0 || (has(self.classes) && size(self.classes) > 0)'
                   reason: FieldValueRequired
-                  message: provisioners are of the classes that are listed; list the classes too
+                  message: provisioners applies to the listed classes; list them in classes
                 - rule: '!has(self.requireEncryption) || !self.requireEncryption || (has(self.classes) && size(self.classes) > 0)'
                   reason: FieldValueRequired
                   message: requireEncryption applies to the listed classes; list them in classes
                 properties:
                   classes:
-                    description: Storage classes that a claim may use. Any if empty.
+                    description: >-
+                      The StorageClasses that a PersistentVolumeClaim may use. Default: any.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: object_name}
                   provisioners:
                     description: >-
-                      Allowed provisioners for StorageClasses of these names, and drivers for their PersistentVolumes. Any if
-                      empty.
+                      The allowed provisioners of the StorageClasses in `classes`, and the allowed drivers of their
+                      PersistentVolumes. Needs `classes`. Default: any.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: object_name}
                   inlineDrivers:
-                    description: CSI drivers allowed for a pod's inline volumes, if classes is set.
+                    description: >-
+                      The CSI drivers that a pod's inline volumes may use. Applies only with `classes`. Default: none.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: object_name}
                   requireEncryption:
-                    description: Whether the listed classes and their volumes must be encrypted. False if unset.
+                    description: >-
+                      Whether the StorageClasses in `classes` and their volumes must be encrypted. Needs `classes`. See
+                      docs/rules.md#encrypted-volumes. Default: `false`.
                     type: boolean
                   encryptingDrivers:
-                    description: How drivers encrypt, besides the built-in ones. Applies only with requireEncryption.
+                    description: >-
+                      How to recognize encryption for drivers that Rempart does not know. Set either `parameter` and `values`, or
+                      `always`. Applies only with `requireEncryption`.
                     type: array
                     maxItems: 10
                     x-kubernetes-list-type: map
@@ -707,17 +733,19 @@ spec:
                           x-kubernetes-list-type: set
                           items: {type: string, minLength: 1, maxLength: 253, pattern: '^[ -~]+$'}
                         always:
-                          description: Whether the driver never stores unencrypted data, whatever its parameters.
+                          description: Whether the driver always encrypts, whatever its parameters.
                           type: boolean
                   snapshotClasses:
                     description: >-
-                      VolumeSnapshotClasses that a VolumeSnapshot may use. Any if unset; an empty list denies all snapshots.
+                      The allowed VolumeSnapshotClasses and VolumeGroupSnapshotClasses. An empty list denies all snapshots.
+                      Default: any.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: object_name}
               network:
-                description: Where tenants' Services may send traffic. Unrestricted if unset.
+                description: >-
+                  How tenants may expose their pods, and where they may send traffic. Default: no restriction.
                 type: object
                 properties:
                   allowExternalName:
@@ -725,54 +753,60 @@ spec:
                     type: boolean
                     default: false
                   allowDefaultLoadBalancer:
-                    description: Whether a LoadBalancer Service may have no class, which selects the cloud provider's own load balancer.
+                    description: >-
+                      Whether a LoadBalancer Service may have no class, which selects the cloud provider's own load balancer.
+                      Default: `false`.
                     type: boolean
                   loadBalancerClasses:
-                    description: Classes that a LoadBalancer Service may name.
+                    description: >-
+                      The classes that a LoadBalancer Service may use. Default: none.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: object_name}
                   ranges:
                     description: >-
-                      Address ranges allowed for hand-written endpoints and for the address that a LoadBalancer Service
-                      requests. Any if empty.
+                      The addresses that tenant-written endpoints may point to, and that a LoadBalancer Service may request.
+                      Default: any.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: cidr}
                   loadBalancerAnnotations:
                     description: >-
-                      Load balancer annotation keys, such as service.beta.kubernetes.io/…, that a LoadBalancer Service may
-                      have. Others are denied.
+                      The load balancer annotation keys, such as `service.beta.kubernetes.io/…`, that a LoadBalancer Service may
+                      have. Default: none.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: annotation_key}
                   ingressClasses:
-                    description: Classes that an Ingress may use. Any if unset; an empty list denies all Ingresses.
+                    description: >-
+                      The classes that an Ingress may use. An empty list denies all Ingresses. Default: any.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: object_name}
                   gatewayClasses:
-                    description: Classes that a Gateway may use. Any if unset; an empty list denies all Gateways.
+                    description: >-
+                      The classes that a Gateway may use. For Istio's Gateway, the allowed values of the proxies' label `istio`.
+                      An empty list denies all Gateways. Default: any.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: object_name}
                   ingressAnnotations:
                     description: >-
-                      Annotation keys that an Ingress may have although they send traffic elsewhere or call another service,
-                      such as nginx.ingress.kubernetes.io/auth-url. Applies if ingressClasses is set.
+                      Annotation keys that an Ingress may have although they divert traffic or call another server, such as
+                      `nginx.ingress.kubernetes.io/auth-url`. Applies only with `ingressClasses`. Default: none.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: annotation_key}
                   hosts:
                     description: >-
-                      Host names that proxies may send to besides Services; *.shop.example stands for all names below
-                      shop.example. If given, routes may redirect clients only to these.
+                      The host names that proxies may send traffic to, besides Services. `*.shop.example` matches all subdomains.
+                      If this is set, routes may redirect clients only to these hosts. See docs/rules.md#add-ons.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
@@ -782,17 +816,18 @@ spec:
                       pattern: ^(\*\.)?[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                   podNetworks:
                     description: >-
-                      Allowed values of the pod annotations k8s.v1.cni.cncf.io/networks and v1.multus-cni.io/default-network,
-                      if egress is set. If empty, such pods are denied. Network policies do not apply on these networks. Name
-                      them with a namespace that tenants cannot write to.
+                      The allowed values of the Multus pod annotations `k8s.v1.cni.cncf.io/networks` and
+                      `v1.multus-cni.io/default-network`. NetworkPolicies do not apply to these networks, so list only networks in
+                      a namespace that tenants cannot write to. Applies only with `egress`. Default: none.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: pod_networks}
                   egress:
                     description: >-
-                      Where pods may send traffic, besides their own namespace and cluster DNS. If set, in Enforce mode, each
-                      of the region's namespaces gets the NetworkPolicy rempart-default-deny.
+                      Where pods may send traffic, besides their own namespace and cluster DNS. An empty list allows nothing else.
+                      In Enforce mode, each of the region's namespaces gets the NetworkPolicy `rempart-default-deny`. Default:
+                      anywhere.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: atomic
@@ -801,10 +836,11 @@ spec:
                       required: [cidr]
                       properties:
                         cidr:
-                          description: An address range.
+                          description: The allowed address range, without bits beyond its mask.
                           $from: network
                         ports:
-                          description: Allowed ports. All if unset.
+                          description: >-
+                            The allowed ports. Default: all.
                           type: array
                           minItems: 1
                           maxItems: 20
@@ -824,24 +860,29 @@ spec:
                                 enum: [TCP, UDP, SCTP]
                                 default: TCP
                               port: {type: integer, format: int32, minimum: 1, maximum: 65535, description: 'The port, or the first of a range.'}
-                              endPort: {type: integer, format: int32, minimum: 1, maximum: 65535, description: The last port.}
+                              endPort: {type: integer, format: int32, minimum: 1, maximum: 65535, description: The last port of a range.}
               keys:
-                description: Where tenants may read secrets from. Unrestricted if unset.
+                description: >-
+                  Which external secret stores and encryption keys tenants may use. Default: any.
                 type: object
                 properties:
                   externalStores:
-                    description: Whether External Secrets stores are denied, except those in allowedStores.
+                    description: >-
+                      `Deny` allows only the External Secrets Operator stores in `allowedStores`. `Allow` allows all.
                     type: string
                     enum: [Deny, Allow]
                     default: Deny
                   allowedStores:
-                    description: Names of SecretStores and ClusterSecretStores that tenants may use.
+                    description: >-
+                      The names of the SecretStores and ClusterSecretStores that tenants may create and use. Default: none.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: object_name}
                   providers:
-                    description: Providers that allowedStores may use, if externalStores is Deny. Any if unset.
+                    description: >-
+                      The providers that the stores in `allowedStores` may use. Needs `externalStores: Deny`. See
+                      docs/rules.md#secret-store-providers. Default: any.
                     type: array
                     minItems: 1
                     maxItems: 20
@@ -852,14 +893,14 @@ spec:
                       required: [name]
                       properties:
                         name:
-                          description: A provider as External Secrets names it in spec.provider, like vault.
+                          description: The provider's name in a store's `spec.provider`, such as `vault`.
                           type: string
                           maxLength: 63
                           pattern: ^[a-z][A-Za-z0-9]{0,62}$
                         addresses:
                           description: >-
-                            Allowed store addresses, matched exactly, such as https://vault.example:8200. A store without an
-                            address does not match. Any if unset. Only for providers whose address field Rempart knows.
+                            The allowed store addresses, matched exactly, such as `https://vault.example:8200`. A store without an
+                            address does not match. Only for providers whose address field Rempart knows. Default: any.
                           type: array
                           minItems: 1
                           maxItems: 10
@@ -867,33 +908,34 @@ spec:
                           items: {$from: provider_address}
                       x-kubernetes-validations:
                       - rule: "!has(self.addresses) || self.name in ['akeyless', 'azurekv', 'barbican', 'beyondtrust', 'beyondtrustworkloadcredentials', 'chef', 'conjur', 'crd', 'dvls', 'fortanix', 'gitlab', 'infisical', 'kubernetes', 'ngrok', 'onboardbase', 'onepassword', 'openBao', 'ovh', 'passbolt', 'passworddepot', 'pulumi', 'scaleway', 'secretserver', 'senhasegura', 'vault', 'webhook']"
-                        message: "no single address is known of this provider: leave it out, and its stores may be anywhere"
+                        message: "is not supported for this provider; remove addresses, which allows its stores at any address"
                         fieldPath: .addresses
                   allowedKeys:
                     description: >-
-                      Encryption key IDs allowed in the parameters of the region's storage classes, if externalStores is Deny.
+                      The encryption key IDs that the parameters of the region's StorageClasses may name. Applies only with
+                      `externalStores: Deny`. Default: none.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: key_id}
                 x-kubernetes-validations:
                 - rule: "!has(self.providers) || (self.externalStores == 'Deny' && has(self.allowedStores) && size(self.allowedStores) > 0)"
-                  message: "is of the stores of allowedStores, where externalStores is Deny: list those"
+                  message: "needs externalStores: Deny, and at least one store in allowedStores"
                   fieldPath: .providers
               tenantKeys:
-                description: TenantKey settings reserved for the region's admins.
+                description: Settings of TenantKeys that only the region's admins control.
                 type: object
                 properties:
                   destructionDelay:
                     $from: key_period
                     description: >-
-                      The waiting period before a key is destroyed, like 30d or 72h; 21d if unset. Until it ends, the tenant or
-                      an admin can cancel.
+                      The waiting period before a key is destroyed, in whole days (`30d`) or as a duration (`72h`). Until it ends,
+                      the tenant or an admin can cancel. See docs/key-destruction.md. Default: `21d`.
                   returning:
                     description: >-
-                      Decides whether a TenantKey that was deleted and recreated, or restored from a backup, gets the HSM's
-                      existing key of that name. Without an entry it waits. The first matching entry applies. Keep it for as
-                      long as the former key is used.
+                      Decides whether a TenantKey that was recreated, or restored from a backup, gets the HSM's existing key of
+                      that name. The first matching entry applies. Without one, the TenantKey waits. Keep the entry for as long as
+                      the former key is in use. See crds/sovereignregion.md#recreated-tenantkeys.
                     type: array
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
@@ -902,49 +944,50 @@ spec:
                       required: [createdUntil, use]
                       properties:
                         namespace:
-                          description: The TenantKey's namespace. All if unset.
+                          description: >-
+                            The TenantKey's namespace. Default: all.
                           type: string
                           minLength: 1
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                         name:
-                          description: Its name. All if unset.
+                          description: >-
+                            The TenantKey's name. Default: all.
                           type: string
                           minLength: 1
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         createdUntil:
-                          description: >-
-                            Matches only TenantKeys whose metadata.creationTimestamp is not after this, so a later one needs a
-                            new decision.
+                          description: The entry matches only TenantKeys created up to this time, so a later one needs a new decision.
                           type: string
                           format: date-time
                           maxLength: 64
                         use:
                           description: >-
-                            FormerKey reuses the newest key of that name, so existing data stays readable. NewKey creates a
+                            `FormerKey` reuses the newest key of that name, so existing data stays readable. `NewKey` creates a
                             key that cannot decrypt that data.
                           type: string
                           enum: [FormerKey, NewKey]
                         keyUID:
                           description: >-
-                            With FormerKey, which of several former keys: the UID of the TenantKey that it was created for. The
-                            newest if unset.
+                            With `FormerKey`, selects one of several former keys by the `status.keyUID` of the TenantKey that used
+                            it. Default: the newest.
                           type: string
                           minLength: 1
                           maxLength: 128
                         otherKeyUIDs:
                           description: >-
-                            With FormerKey, namespace and name: further keys of that name. They decrypt and verify what they wrote,
-                            and are destroyed together with the key.
+                            Further former keys of that name. They still decrypt and verify, and are destroyed together with the
+                            key. Needs `FormerKey`, `namespace` and `name`.
                           type: array
                           maxItems: 32
                           x-kubernetes-list-type: set
                           items: {type: string, minLength: 1, maxLength: 128}
                   quotas:
                     description: >-
-                      How much of the HSM a namespace may take. At a quota it gets no new key. Its existing keys still work, and
-                      at the quota of versions each rotates at most 3 times a day.
+                      How many keys and key versions a namespace may have in the HSM. A namespace at a quota gets no new key, and
+                      its existing keys keep working. At the quota of versions, each key rotates at most 3 times a day. See
+                      docs/keys.md#quotas.
                     type: array
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
@@ -952,17 +995,31 @@ spec:
                       type: object
                       properties:
                         namespace:
-                          description: If unset, the entry applies to each namespace that sets no such quota itself.
+                          description: >-
+                            The namespace that the quota applies to. Default: each namespace without its own quota.
                           type: string
                           minLength: 1
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
-                        keys: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: "Keys, also those of deleted TenantKeys; 100 if unset."}
-                        versions: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: Versions of all those keys; 500 if unset.}
+                        keys:
+                          description: >-
+                            The maximum number of keys, including those of deleted TenantKeys. Default: `100`.
+                          type: integer
+                          format: int32
+                          minimum: 1
+                          maximum: 1000000
+                        versions:
+                          description: >-
+                            The maximum number of versions of all those keys together. Default: `500`.
+                          type: integer
+                          format: int32
+                          minimum: 1
+                          maximum: 1000000
                   rateLimits:
                     description: >-
-                      Uses of keys beyond a namespace's limit get 429 with Retry-After. Each item of a batch is a use, and each
-                      replica of the key service counts its own.
+                      Rate limits for key operations. A request beyond the limit gets HTTP 429 with `Retry-After`. Each item of a
+                      batch counts as one use, and each replica of the key service counts separately. See
+                      docs/keys.md#rate-limits-and-fairness. Default: no limit.
                     type: array
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
@@ -971,73 +1028,89 @@ spec:
                       required: [usesPerSecond]
                       properties:
                         namespace:
-                          description: If unset, the limit applies to each namespace without its own entry.
+                          description: >-
+                            The namespace that the limit applies to. Default: each namespace without its own limit.
                           type: string
                           minLength: 1
                           maxLength: 63
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
-                        usesPerSecond: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: The sustained rate.}
-                        burst: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: Uses at once after a pause; usesPerSecond if unset.}
+                        usesPerSecond:
+                          description: The sustained number of key uses per second.
+                          type: integer
+                          format: int32
+                          minimum: 1
+                          maximum: 1000000
+                        burst:
+                          description: >-
+                            How many uses are allowed at once after an idle period. Default: `usesPerSecond`.
+                          type: integer
+                          format: int32
+                          minimum: 1
+                          maximum: 1000000
               access:
                 description: >-
-                  Restricts access beyond RBAC. An empty list leaves it to RBAC, except that without admins only
-                  system:masters may write the stores named in keys.allowedStores.
+                  Restricts access beyond RBAC. Write each identity as `group:<name>` or `user:<name>`. If a list is empty, RBAC
+                  alone decides.
                 type: object
                 properties:
                   admins:
                     description: >-
-                      Who may move namespaces in and out of the region, and change the region, as group:<name> or user:<name>.
+                      Who may change the region, and move namespaces in or out of it, as `group:<name>` or `user:<name>`. Without
+                      admins, only `system:masters` may write the stores in `keys.allowedStores`.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: identity}
                   exec:
                     description: >-
-                      Who may exec, attach, forward ports and use the API server's proxy, and add ephemeral containers. The
-                      entry nobody matches no one, so [nobody] denies everyone.
+                      Who may exec, attach, port-forward, add ephemeral containers, and use the API server's proxy to pods and
+                      Services. `[nobody]` denies everyone, including cluster admins.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: identity, pattern: '^((group|user):.+|nobody)$'}
                   nodeIdentity:
                     description: >-
-                      Who may change the location and provider ID of a node in the region, and must confirm the location that
-                      a joining node reports.
+                      Who may change the location labels, profile-required labels and provider ID of the region's nodes, and
+                      confirm the location of a new node. List your cloud controller manager, which sets these after a node joins.
+                      It is `user:system:serviceaccount:kube-system:cloud-controller-manager`, unless your provider names it
+                      differently. See crds/sovereignregion.md#untrusted-kubelets.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: identity}
                   nodeProxy:
                     description: >-
-                      Who may use nodes/proxy on the region's nodes, which reaches every pod there. The kubelet's metrics and
-                      stats paths stay open. The entry nobody matches no one, so [nobody] denies everyone.
+                      Who may use `nodes/proxy` on the region's qualified nodes, which reaches every pod there. `[nobody]` denies
+                      everyone. The kubelet's paths `/metrics`, `/metrics/{cadvisor,probes,resource,slis}` and `/stats/summary`
+                      stay open.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: identity, pattern: '^((group|user):.+|nobody)$'}
                   support:
                     description: >-
-                      Allows time-limited support access that a tenant approves, see SupportAccess. Its rules deny in every
-                      enforcement mode. If unset, no support account can be created, and none gets a token.
+                      Allows time-limited support access that a tenant approves. Its rules deny in every enforcement mode. Without
+                      it, no support account can be created or get a token. See crds/supportaccess.md.
                     type: object
                     required: [staff, approvers]
                     properties:
                       staff:
-                        description: Who may request tokens of a support account, as group:<name> or user:<name>.
+                        description: Who may request service account tokens of a support account, as `group:<name>` or `user:<name>`.
                         type: array
                         minItems: 1
                         maxItems: 100
                         x-kubernetes-list-type: set
                         items: {$from: identity}
                       approvers:
-                        description: Who may approve support access, where RBAC also allows it. Staff can never approve.
+                        description: Who may approve support access, if RBAC also allows it. Staff can never approve.
                         type: array
                         minItems: 1
                         maxItems: 100
                         x-kubernetes-list-type: set
                         items: {$from: identity}
                       maxDuration:
-                        description: The longest time from an approval to its end, from 15m to 168h.
+                        description: The longest time from an approval to the end of the access, from `15m` to `168h`.
                         $from: duration
                         default: 8h
                         x-kubernetes-validations:
@@ -1045,8 +1118,9 @@ spec:
                           message: must be a duration from 15m to 168h, like 8h
                   identity:
                     description: >-
-                      Requires a login from a listed issuer for writes and exec in the region's namespaces, and limits the
-                      service account tokens that can be requested there. Admission cannot see reads.
+                      Requires a login from a listed OIDC issuer for writes and exec in the region's namespaces. It also limits
+                      the lifetime of service account tokens that are requested there. Admission does not see reads. See
+                      docs/identity.md. Default: any login.
                     type: object
                     required: [issuers]
                     x-kubernetes-validations:
@@ -1055,12 +1129,12 @@ spec:
                       message: must name one of at least two issuers
                     properties:
                       enforcement:
-                        description: The mode of the identity rules. It does not follow spec.enforcement.
+                        description: The enforcement mode of the identity rules. It is independent of `spec.enforcement`.
                         type: string
                         enum: [Audit, Warn, Enforce]
                         default: Audit
                       issuers:
-                        description: The identity providers that people log in with.
+                        description: The OIDC identity providers that people log in with.
                         type: array
                         minItems: 1
                         maxItems: 16
@@ -1079,15 +1153,18 @@ spec:
                               maxLength: 63
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                             usernamePrefix:
-                              description: What the API server puts before the names of this issuer's users.
+                              description: >-
+                                The prefix that the API server adds to the names of this issuer's users, such as `acme:`. It must
+                                not overlap another issuer's prefix, or `system:`.
                               $from: login_word
                               x-kubernetes-validations:
                               - rule: "!self.startsWith('system:') && !'system:'.startsWith(self)"
                                 message: "overlaps Kubernetes' own prefix system:; choose another, like acme:"
                             require:
                               description: >-
-                                A login needs one of the listed values for each key of its userInfo.extra, such as
-                                rempart.dev/amr. If unset, it needs a token with a jti claim.
+                                Requirements on a login, such as MFA. Each key is a key of `userInfo.extra`, such as
+                                `rempart.dev/amr`, and the login needs one of its listed values. Without this field, a login needs
+                                a token with a `jti` claim.
                               type: object
                               # With these limits, RP-714 fits the API server's 100,000 characters for an expression.
                               minProperties: 1
@@ -1102,22 +1179,27 @@ spec:
                                 x-kubernetes-list-type: set
                                 items: {$from: login_word, maxLength: 100}
                             url:
-                              description: The tokens' iss claim. A login whose extra rempart.dev/iss differs is denied.
+                              description: >-
+                                The issuer's `https://` URL, as in the claim `iss`. A login whose extra `rempart.dev/iss` differs
+                                is denied.
                               $from: login_word
                               pattern: ^https://[!-~]+$
                             clientID:
-                              description: The tokens' audience, for kubectl rempart identity config; kubernetes if unset.
+                              description: >-
+                                The audience of the issuer's tokens, for `kubectl rempart identity config`. Default: `kubernetes`.
                               $from: login_word
                             usernameClaim:
-                              description: The claim with the user's name, for that command; sub if unset.
+                              description: >-
+                                The claim with the user's name, for `kubectl rempart identity config`. Default: `sub`.
                               $from: login_word
                             groupsClaim:
-                              description: The claim with the user's groups, for that command; groups if unset.
+                              description: >-
+                                The claim with the user's groups, for `kubectl rempart identity config`. Default: `groups`.
                               $from: login_word
                       except:
                         description: >-
-                          Break-glass accounts and controllers that need no login, as group:<name> or user:<name>. The group
-                          system:masters is not excepted unless it is listed.
+                          Break-glass accounts and controllers that need no login from an issuer, as `group:<name>` or
+                          `user:<name>`. `system:masters` is exempt only if you list it.
                         type: array
                         maxItems: 50
                         x-kubernetes-list-type: set
@@ -1127,20 +1209,20 @@ spec:
                           - rule: "!self.endsWith(':') && size(bytes(self)) <= 253"
                             message: must be a whole name of at most 253 bytes, not a prefix
                       maxTokenDuration:
-                        description: The longest life of a requested service account token, from 10m to 24h.
+                        description: The longest lifetime of a requested service account token, from `10m` to `24h`.
                         $from: duration
                         default: 1h
                         x-kubernetes-validations:
                         - rule: duration(self) >= duration('10m') && duration(self) <= duration('24h')
                           message: must be a duration from 10m to 24h, like 1h
                       supportIssuer:
-                        description: The issuer that support staff must come from. Approvers must then come from another.
+                        description: The name of the issuer that support staff must log in with. Approvers must then use another issuer.
                         type: string
                         maxLength: 63
           status:
             description: >-
-              Written only by the operator, which preserves conditions of other types. In Enforce mode, their writers must be
-              listed in spec.access.admins if it is set.
+              Written only by the operator, which preserves conditions of other types. In Enforce mode, whoever writes those must
+              be in `spec.access.admins`, if that is set.
             type: object
             default: {observedGeneration: -1}
             properties:
@@ -1150,19 +1232,19 @@ spec:
                 type: object
                 properties:
                   qualified:
-                    description: Nodes in the region.
+                    description: The number of nodes in the region.
                     type: integer
                     format: int32
                   outside:
-                    description: Nodes that are not in the region.
+                    description: The number of nodes outside the region.
                     type: integer
                     format: int32
                   zones:
-                    description: The region's nodes, counted by zone.
+                    description: The number of the region's nodes in each zone, for up to 64 zones.
                     type: object
                     additionalProperties: {type: integer, format: int32}
               outside:
-                description: The first 50 nodes outside the region, by name, with the reason.
+                description: The first 50 nodes outside the region, sorted by name, and at most 16 KiB.
                 type: array
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [node]
@@ -1171,39 +1253,50 @@ spec:
                   required: [node, reason]
                   properties:
                     node: {type: string, description: The node's name.}
-                    reason: {type: string, description: 'Why it is outside, as one CamelCase word.'}
+                    reason:
+                      description: Why the node is outside, as one CamelCase word. See crds/sovereignregion.md#node-qualification.
+                      type: string
                     message: {type: string, description: 'What was found on the node, and what is required.'}
               outsideOmitted:
-                description: How many more nodes are outside than are listed.
+                description: How many outside nodes are not listed in `outside`.
                 type: integer
                 format: int32
               hold:
-                description: A mass loss of nodes that waits for an admin. Absent if there is none.
+                description: >-
+                  A mass loss of nodes that waits for an admin's confirmation. Absent if there is none. See
+                  crds/sovereignregion.md#mass-loss.
                 type: object
                 properties:
                   nodes: {type: integer, format: int32, description: How many lost nodes keep their pods.}
-                  lastLoss: {type: string, format: date-time, description: The value of spec.hosting.onLoss.confirmedUntil that confirms this loss.}
+                  lastLoss:
+                    description: >-
+                      When the last of these nodes was lost. To confirm the loss, copy it to `spec.hosting.onLoss.confirmedUntil`.
+                    type: string
+                    format: date-time
               podsOutside:
-                description: How many pods of the region run on nodes outside it. Absent if there is none.
+                description: How many of the region's pods run on outside nodes. Absent if none does.
                 type: integer
                 format: int32
               checks:
-                description: The operator's heartbeat, and its result for each check.
+                description: The operator's heartbeat, and the results of its compliance checks. See docs/checks.md.
                 type: object
                 properties:
-                  time: {type: string, format: date-time, description: 'The heartbeat. After three intervals without one, the whole status is stale.'}
+                  time:
+                    description: The time of the operator's last heartbeat. If it is older than three intervals, the whole status is stale.
+                    type: string
+                    format: date-time
                   intervalSeconds: {type: integer, format: int64, description: How often the heartbeat is written.}
-                  auditIntervalSeconds: {type: integer, format: int64, description: How often the audit runs; 0 if it is off.}
+                  auditIntervalSeconds: {type: integer, format: int64, description: How often existing objects are audited. 0 if that audit is off.}
                   results:
-                    description: One entry for each check.
+                    description: One entry for each compliance check.
                     type: array
                     x-kubernetes-list-type: atomic
                     items:
                       type: object
                       properties:
-                        check: {type: string, description: The check's id.}
-                        result: {type: string, description: 'Holds, Violated, Unknown or NotConfigured.'}
-                        message: {type: string, description: Why it is violated or unknown.}
+                        check: {type: string, description: "The check's ID."}
+                        result: {type: string, description: "`Holds` (passed), `Violated`, `Unknown` or `NotConfigured`."}
+                        message: {type: string, description: "Why the check is violated, or why its result is unknown."}
               workloads:
                 description: How many TenantWorkloads name this region.
                 type: integer
@@ -1213,20 +1306,22 @@ spec:
                 type: object
                 properties:
                   governed:
-                    description: Namespaces that this region governs.
+                    description: The number of namespaces in this region.
                     type: integer
                     format: int32
                   inNoRegion:
-                    description: Namespaces of the cluster that no region governs, and that none exempts.
+                    description: The number of namespaces that are in no region, and are not exempt.
                     type: integer
                     format: int32
                   namesInNoRegion:
-                    description: The first 50 of those, by name.
+                    description: The names of the first 50 namespaces that are in no region.
                     type: array
                     x-kubernetes-list-type: set
                     items: {type: string}
                   mislabelled:
-                    description: The first 50 of those that have the label rempart.dev/region. It names a region that does not exist or does not select them.
+                    description: >-
+                      The first 50 namespaces that are in no region, but have the label `rempart.dev/region`. It names a region
+                      that does not exist, or does not select them.
                     type: array
                     x-kubernetes-list-type: atomic
                     items:
@@ -1238,11 +1333,13 @@ spec:
                     description: The operator's own namespace, which every region exempts.
                     type: string
                   unguarded:
-                    description: Namespaces of the region in which the operator cannot write its managed objects. Absent if none.
+                    description: >-
+                      In how many namespaces the operator cannot write the Pod Security labels or the NetworkPolicy. Absent if
+                      there is none. See docs/rules.md#pod-security-and-default-deny-networkpolicy.
                     type: integer
                     format: int32
                   firstUnguarded:
-                    description: The first of those, and why.
+                    description: The first such namespace, and the error.
                     type: string
                     maxLength: 1024
               audit:
@@ -1250,31 +1347,33 @@ spec:
                 type: object
                 properties:
                   objects:
-                    description: Objects evaluated.
+                    description: The number of objects that were evaluated.
                     type: integer
                     format: int64
                   violations:
-                    description: Violations found; see status.violations.
+                    description: The number of violations. `status.violations` lists them by rule.
                     type: integer
                     format: int64
                   lastJudged:
-                    description: When the last audit ran.
+                    description: When the last audit of existing objects ran. Violations by pods are also updated between audits.
                     type: string
                     format: date-time
                   scope:
                     description: A digest of the spec's generation and the namespaces that this audit covered.
                     type: string
                   outdated:
-                    description: True if the spec or the set of namespaces changed since this audit. Its counts then prove nothing.
+                    description: True if the spec or the set of namespaces changed after this audit. Its counts are then out of date.
                     type: boolean
                   leftOut:
-                    description: What the audit could not read, which may hide more violations. Absent if it read everything.
+                    description: >-
+                      What the audit skipped, because it lacks RBAC permission or the data is too large. There may be more
+                      violations in it. Absent if nothing was skipped.
                     type: string
                     maxLength: 1024
               violations:
                 description: >-
-                  Violations in existing objects, counted by rule, one per offending value. Rules without violations are
-                  omitted.
+                  The violations in existing objects, by rule. Rules without violations are omitted. RP-706 counts the pods that
+                  Pod Security would deny.
                 type: array
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [rule]
@@ -1282,14 +1381,16 @@ spec:
                   type: object
                   required: [rule, count]
                   properties:
-                    rule: {type: string, description: 'The rule, see kubectl rempart explain rule.'}
-                    count: {type: integer, format: int64, description: Number of violations.}
+                    rule: {type: string, description: "The rule's ID. `kubectl rempart explain rule ID` describes it."}
+                    count: {type: integer, format: int64, description: The number of violations. Each offending value counts once.}
                     objects:
-                      description: The first 5 violating objects, such as Pod acme/web.
+                      description: The first 5 violating objects, such as `Pod acme/web`.
                       type: array
                       items: {type: string, maxLength: 600}
               gate:
-                description: The last self-test of the admission policies; see the condition SelfTested.
+                description: >-
+                  The last self-test of the admission policies. The condition `SelfTested` summarizes it. See
+                  docs/rules.md#self-test.
                 type: object
                 properties:
                   lastHeld:
@@ -1298,15 +1399,15 @@ spec:
                     type: string
                     format: date-time
                   refused:
-                    description: Probes that were denied, each by the expected rule.
+                    description: The number of violating probes that the expected rule denied.
                     type: integer
                     format: int32
                   admitted:
-                    description: Compliant probes that were admitted.
+                    description: The number of compliant probes that were admitted.
                     type: integer
                     format: int32
                   notProbed:
-                    description: Rules that the operator cannot probe, such as those on the requesting user.
+                    description: The rules that the operator cannot probe, such as those about the requesting user.
                     type: array
                     x-kubernetes-list-type: set
                     items: {type: string}

@@ -47,26 +47,43 @@ spec:
             - rule: self == oldSelf
               message: cannot be changed; create another SupportAccess
             properties:
-              person: {type: string, minLength: 1, maxLength: 253, description: The Kubernetes user name of the person who gets access.}
+              person:
+                description: >-
+                  The Kubernetes user name of the person who gets access. They get a token only if they are in the region's
+                  `access.support.staff`.
+                type: string
+                minLength: 1
+                maxLength: 253
               reason: {type: string, minLength: 1, maxLength: 1024, description: "Why access is needed, such as a ticket number."}
               country:
-                description: Where the person works from, as an ISO 3166-1 alpha-2 code. It is declared, not verified.
+                description: >-
+                  Where the person works from: an ISO 3166-1 alpha-2 code in upper case. It is declared, not verified.
                 type: string
                 maxLength: 2
                 pattern: ^[A-Z]{2}$
               level:
-                description: Look reads pods, events and logs. Exec can also run commands in pods.
+                description: >-
+                  `Look` allows reading pods, events and logs. `Exec` also allows running commands in pods.
                 type: string
                 maxLength: 4
                 enum: [Look, Exec]
-              until: {type: string, format: date-time, maxLength: 40, description: "When the access ends, in RFC 3339."}
+              until:
+                description: When the access ends. At the time of approval, it must be within the region's `access.support.maxDuration`.
+                type: string
+                format: date-time
+                maxLength: 40
           status:
             description: Written only by the operator, which preserves conditions of other types. Enforcement never depends on it.
             type: object
             default: {observedGeneration: -1}
             properties:
               observedGeneration: {$from: observed_generation}
-              phase: {type: string, maxLength: 64, description: "Requested, Active, Expired or Revoked."}
+              phase:
+                description: >-
+                  `Requested`: not approved yet. `Active`: the support account exists, and `until` has not passed. `Expired`: it
+                  has passed. `Revoked`: the account was deleted, or the request was revoked, before the end.
+                type: string
+                maxLength: 64
               approvedBy: {type: string, maxLength: 1024, description: The user who created the support account.}
               approvedAt: {type: string, format: date-time, description: When the support account was created.}
               account: {type: string, maxLength: 253, description: The name of the support account.}

@@ -69,14 +69,16 @@ spec:
             properties:
               region:
                 description: >-
-                  The SovereignRegion whose HSM stores the key, and on whose nodes its pods run. If unset, the namespace's
-                  label rempart.dev/region names it.
+                  The SovereignRegion whose HSM stores the key. Only pods on its nodes can use the key. If you change the region,
+                  you get another key. Default: the namespace's label `rempart.dev/region`.
                 type: string
                 minLength: 1
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
               algorithm:
-                description: aes256-gcm encrypts; ecdsa-p256 and the RSA keys sign; hmac authenticates messages.
+                description: >-
+                  `aes256-gcm` encrypts (NIST SP 800-38D). `ecdsa-p256` signs (FIPS 186-5). The RSA keys sign with PSS or PKCS#1
+                  v1.5. `hmac` authenticates messages.
                 type: string
                 enum: [aes256-gcm, ecdsa-p256, hmac, rsa-2048, rsa-3072, rsa-4096]
                 default: aes256-gcm
@@ -85,8 +87,10 @@ spec:
                   message: cannot be changed; make another TenantKey for another algorithm
               operations:
                 description: >-
-                  The allowed operations. A data key needs encrypt; rewrap needs encrypt and decrypt. rotate creates a new
-                  version; older versions still decrypt and verify.
+                  What pods may do with the key. `aes256-gcm` supports `encrypt` and `decrypt`, ECDSA and RSA support `sign` and
+                  `verify`, and `hmac` supports `hmac` and `verify`. All support `rotate`, which creates a new version; older
+                  versions still decrypt and verify. A data key (`datakey`) needs `encrypt`, and `rewrap` needs `encrypt` and
+                  `decrypt`.
                 type: array
                 minItems: 1
                 maxItems: 5
@@ -95,7 +99,9 @@ spec:
                   type: string
                   enum: [encrypt, decrypt, sign, hmac, verify, rotate]
               allow:
-                description: Which pods of this namespace may use it. None if empty.
+                description: >-
+                  Which pods of this namespace may use the key. Each entry has either `workload` or `serviceAccount`. Default:
+                  none.
                 type: array
                 maxItems: 100
                 x-kubernetes-list-type: atomic
@@ -118,46 +124,77 @@ spec:
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
               rateLimit:
-                description: Uses beyond it get 429 with Retry-After. Each item of a batch is a use, and each replica counts its own.
+                description: >-
+                  A rate limit for this key. A request beyond it gets HTTP 429 with `Retry-After`. Each item of a batch counts as
+                  one use, and each replica of the key service counts separately. See docs/keys.md#rate-limits-and-fairness.
+                  Default: no limit.
                 type: object
                 required: [usesPerSecond]
                 properties:
-                  usesPerSecond: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: The sustained rate.}
-                  burst: {type: integer, format: int32, minimum: 1, maximum: 1000000, description: Uses at once after a pause; usesPerSecond if unset.}
+                  usesPerSecond:
+                    description: The sustained number of key uses per second.
+                    type: integer
+                    format: int32
+                    minimum: 1
+                    maximum: 1000000
+                  burst:
+                    description: >-
+                      How many uses are allowed at once after an idle period. Default: `usesPerSecond`.
+                    type: integer
+                    format: int32
+                    minimum: 1
+                    maximum: 1000000
               rotation:
-                description: Automatic rotation. It does not need the operation rotate, which is for pods.
+                description: >-
+                  Automatic key rotation. It does not need the operation `rotate`, which is for pods. See
+                  docs/keys.md#rotate-a-key. Default: never.
                 type: object
                 required: [every]
                 properties:
                   every:
                     $from: key_period
-                    description: A new version is created when the latest is this old, like 90d or 12h. A key has at most 1000 versions.
+                    description: >-
+                      A new version is created when the latest one is this old: whole days like `90d`, or a duration of at least
+                      `1h`. A key has at most 1,000 versions.
                     x-kubernetes-validations:
                     - rule: self.endsWith('d') || duration(self) >= duration('1h')
                       message: give a period of at least 1h, like 90d or 12h
               minVersion:
-                description: Versions below it are retired. They cannot be used, and stay in the HSM; lower it to use them again.
+                description: >-
+                  Retires the versions below this one. They cannot be used, but stay in the HSM: lower the value to use them
+                  again. See docs/keys.md#retire-or-disable-versions. Default: `1`.
                 type: integer
                 format: int32
                 minimum: 1
                 maximum: 1000
               disabledVersions:
-                description: Single versions that cannot be used, for example a compromised one. They stay in the HSM.
+                description: >-
+                  Individual versions that cannot be used, such as a compromised one. They stay in the HSM: remove an entry to use
+                  that version again.
                 type: array
                 maxItems: 1000
                 x-kubernetes-list-type: set
                 items: {type: integer, format: int32, minimum: 1, maximum: 1000}
               destroy:
                 description: >-
-                  The tenant's request to destroy the key, set by `kubectl rempart key destroy`. It disables the key at once.
-                  An admin of the region must approve it. Removing it cancels the request.
+                  The tenant's request to destroy the key, set by `kubectl rempart key destroy`. It disables the key at once. An
+                  admin of the region must approve it. Removing it cancels the request. See docs/key-destruction.md.
                 type: object
                 required: [uid, keyUID, request, requestedBy]
                 properties:
-                  uid: {type: string, maxLength: 128, description: 'This TenantKey''s metadata.uid. With another value the request is ignored, so a copy from Git or a backup has no effect.'}
-                  keyUID: {type: string, maxLength: 128, description: 'The key to destroy, as in status.keyUID.'}
-                  request: {type: string, pattern: '^[a-z0-9]{8,32}$', maxLength: 32, description: A random ID that the approval names.}
-                  requestedBy: {type: string, minLength: 1, maxLength: 512, description: The user who asks.}
+                  uid:
+                    description: >-
+                      This TenantKey's `metadata.uid`. With another value the request is ignored, so a copy from Git or a backup
+                      has no effect.
+                    type: string
+                    maxLength: 128
+                  keyUID: {type: string, maxLength: 128, description: "The key to destroy, as in `status.keyUID`."}
+                  request:
+                    description: A random ID of 8 to 32 lower-case letters and digits. The approval names it.
+                    type: string
+                    pattern: '^[a-z0-9]{8,32}$'
+                    maxLength: 32
+                  requestedBy: {type: string, minLength: 1, maxLength: 512, description: The user who requests the destruction.}
           status:
             description: Written only by the region's key service, which preserves conditions of other types.
             type: object
@@ -166,8 +203,9 @@ spec:
               observedGeneration: {$from: observed_generation}
               state:
                 description: >-
-                  Active (usable), Pending (not created yet), Waiting (for a region admin to decide whether it gets the former
-                  key of this name), Invalid (unusable spec), Disabled, Destroyed or Deleting.
+                  `Active` (usable), `Pending` (not created yet), `Waiting` (an admin must decide whether it gets the former key
+                  of this name), `Invalid` (unusable spec), `Disabled`, `Destroyed` or `Deleting`. The reason of the condition
+                  `Ready` has the cause.
                 type: string
                 maxLength: 64
               region:
@@ -175,18 +213,20 @@ spec:
                 type: string
                 maxLength: 63
               keyUID:
-                description: The UID of the TenantKey that the key in use was created for. It is part of the key's label in the HSM.
+                description: >-
+                  Identifies the key in the HSM. It is the UID of the TenantKey that the key was created for, and is part of the
+                  key's label.
                 type: string
                 maxLength: 128
               pending:
-                description: A version that is being created. Only the staged key that is named here can become it.
+                description: Set briefly while a replica creates a version. Only the key named here can become that version.
                 type: object
                 required: [staged, label]
                 properties:
-                  staged: {type: string, maxLength: 512, description: The key's label in the HSM until it is complete.}
-                  label: {type: string, maxLength: 512, description: The label that it gets.}
+                  staged: {type: string, maxLength: 512, description: "The new key's temporary label in the HSM."}
+                  label: {type: string, maxLength: 512, description: "The new key's final label in the HSM."}
               latestVersion:
-                description: The version that encrypts and signs by default.
+                description: The version that encrypts and signs, unless a client names another.
                 type: integer
                 format: int64
               versions:
@@ -199,40 +239,46 @@ spec:
                   type: object
                   required: [version]
                   properties:
-                    version: {type: integer, format: int64, description: Its number; the first is 1.}
-                    created: {type: string, format: date-time, description: When it was created.}
-                    lastUsed: {type: string, format: date-time, description: 'When it was last used, updated once a minute. Unset if no use is known.'}
-                    state: {type: string, maxLength: 32, description: Retired or Disabled. Unset if it can be used.}
-                    protection: {type: string, maxLength: 32, description: 'Software or Hardware, as its PKCS#11 module says; or Wrapped.'}
-                    formerStore: {type: string, maxLength: 128, description: The former key store that has it. Unset for the current store.}
-                    publicKey: {type: string, maxLength: 4096, description: 'Its public key in PEM, if it has one.'}
+                    version: {type: integer, format: int64, description: "The version's number. The first is 1."}
+                    created: {type: string, format: date-time, description: When the version was created.}
+                    lastUsed:
+                      description: When the version was last used, updated once a minute. Unset if no use is known.
+                      type: string
+                      format: date-time
+                    state: {type: string, maxLength: 32, description: "`Retired` or `Disabled`. Unset if the version can be used."}
+                    protection: {type: string, maxLength: 32, description: "`Software` or `Hardware`, as the PKCS#11 module reports, or `Wrapped`."}
+                    formerStore:
+                      description: The former key store that has this version. Unset for the current store. See docs/key-stores.md.
+                      type: string
+                      maxLength: 128
+                    publicKey: {type: string, maxLength: 4096, description: "For a signing key, the version's public key in PEM."}
               minVersion:
-                description: spec.minVersion, once the key service applies it. Unset for 1.
+                description: The value of `spec.minVersion` that the key service has applied. Unset for 1.
                 type: integer
                 format: int64
               disabledVersions:
-                description: spec.disabledVersions, once the key service applies it.
+                description: The value of `spec.disabledVersions` that the key service has applied.
                 type: array
                 maxItems: 1000
                 x-kubernetes-list-type: atomic
                 items: {type: integer, format: int64}
               nextRotation:
-                description: When spec.rotation.every creates the next version.
+                description: When `spec.rotation.every` creates the next version.
                 type: string
                 format: date-time
               destruction:
-                description: The progress of spec.destroy.
+                description: The progress of `spec.destroy`.
                 type: object
                 properties:
                   request: {type: string, maxLength: 32, description: The request's ID.}
-                  phase: {type: string, maxLength: 32, description: 'Requested, Scheduled, Suspended, Destroying or Destroyed.'}
+                  phase: {type: string, maxLength: 32, description: "`Requested`, `Scheduled`, `Suspended`, `Destroying` or `Destroyed`."}
                   waitingPeriod: {type: string, maxLength: 40, description: The time between approval and destruction.}
                   destroyAfter: {type: string, format: date-time, description: The earliest time of destruction.}
                   destroyedAt: {type: string, format: date-time, description: When the key was destroyed.}
-                  message: {type: string, maxLength: 4096, description: 'What happens next, or why nothing does.'}
+                  message: {type: string, maxLength: 4096, description: "What happens next, or what the destruction waits for."}
                   certificate: {type: string, description: 'The signed certificate of destruction, a DSSE envelope.'}
               uses:
-                description: The number of uses recorded so far. The ledger (audit log) has each use.
+                description: The number of key uses, updated at most once a minute. The ledger (audit log) records each use.
                 type: integer
                 format: int64
               conditions:

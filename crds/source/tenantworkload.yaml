@@ -69,13 +69,13 @@ spec:
                 in ['OnFailure', 'Never']
               fieldPath: .template.spec.restartPolicy
               reason: FieldValueInvalid
-              message: must be OnFailure (what it is when left out) or Never for a job or cronJob
+              message: must be OnFailure (the default) or Never for a job or cronJob
             - rule: >-
                 has(self.job) || has(self.cronJob) || !has(self.template.spec.restartPolicy) ||
                 self.template.spec.restartPolicy == 'Always'
               fieldPath: .template.spec.restartPolicy
               reason: FieldValueInvalid
-              message: must be Always, or left out, for a deployment, statefulSet or daemonSet
+              message: must be Always, or unset, for a deployment, statefulSet or daemonSet
             - rule: "!(has(self.update) && has(self.job))"
               fieldPath: .update
               reason: FieldValueInvalid
@@ -83,14 +83,16 @@ spec:
             properties:
               region:
                 description: >-
-                  The SovereignRegion that the pods are restricted to. If unset, the namespace's label rempart.dev/region
-                  names it.
+                  The SovereignRegion that the pods are restricted to. Default: the namespace's label `rempart.dev/region`.
                 type: string
                 minLength: 1
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
               replicas:
-                description: How many pods run, for a deployment or statefulSet.
+                description: >-
+                  The number of pods of a Deployment or StatefulSet. `kubectl scale` and autoscalers work on the TenantWorkload.
+                  If you omit this field, an autoscaler may scale the child instead. See
+                  crds/tenantworkload.md#fields-that-other-tools-may-change.
                 type: integer
                 format: int32
                 minimum: 0
@@ -106,19 +108,20 @@ spec:
                   message: minZones must not be above the number of zones that are listed
                 properties:
                   spread:
-                    description: The topology over which pods are spread evenly.
+                    description: Spreads the pods evenly over zones, over nodes, or not at all.
                     type: string
                     enum: [Zone, Node, None]
                     default: Zone
                   zones:
-                    description: The zones of the region to run in; all of them when empty.
+                    description: >-
+                      The region's zones to run in. Default: all.
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items:
                       $from: label_value
                   minZones:
-                    description: Pods stay pending rather than run in fewer zones.
+                    description: The minimum number of zones, for high availability. Pods stay Pending rather than run in fewer.
                     type: integer
                     format: int32
                     minimum: 1
@@ -126,8 +129,9 @@ spec:
                     default: 1
               keys:
                 description: >-
-                  TenantKeys of this namespace that the pods use. They get a token for the key service, its CA and the environment
-                  that Vault's clients read.
+                  The TenantKeys of this namespace that the pods use. The pods get a service account token for the key service,
+                  its CA certificate, and the environment variables that Vault clients read. See
+                  docs/keys.md#use-a-key-from-a-pod.
                 type: array
                 maxItems: 20
                 x-kubernetes-list-type: set
@@ -138,29 +142,29 @@ spec:
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
               update:
                 description: >-
-                  Takes images from a channel's releases as an airlock rolls them out. They replace the template's images,
-                  which may be omitted.
+                  Takes the images from a channel's releases, as an airlock rolls them out. They replace the template's images,
+                  which you may omit. Not for a Job. See docs/airlock.md.
                 type: object
                 required: [airlock, channel, images]
                 properties:
                   airlock:
-                    description: The Airlock.
+                    description: The name of the Airlock.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                   channel:
-                    description: The channel of its releases.
+                    description: The channel whose releases the workload follows.
                     $from: label_value
                   images:
-                    description: Which container, or init container, runs which of the release's images.
+                    description: Maps the name of each container or init container to the name of an image in the Release.
                     type: object
                     minProperties: 1
                     maxProperties: 50
                     additionalProperties: {type: string, minLength: 1, maxLength: 63}
               template:
                 $upstream: {schema: io.k8s.api.core.v1.PodTemplateSpec}
-                description: The pods, the same for every kind of child.
+                description: The pod template, for every kind of child.
                 required: [spec]
               deployment:
                 $upstream:
@@ -168,34 +172,34 @@ spec:
                   with: {metadata: {$from: child_metadata}}
                   without: [replicas, template]
                   optional: [selector]
-                description: Other Deployment fields. This is the default kind.
+                description: Creates a Deployment, which is the default kind. Takes its other fields, such as `strategy`.
               statefulSet:
                 $upstream:
                   schema: io.k8s.api.apps.v1.StatefulSetSpec
                   with: {metadata: {$from: child_metadata}}
                   without: [replicas, template]
                   optional: [selector]
-                description: Other StatefulSet fields.
+                description: Creates a StatefulSet. Takes its other fields, such as `volumeClaimTemplates`.
               daemonSet:
                 $upstream:
                   schema: io.k8s.api.apps.v1.DaemonSetSpec
                   with: {metadata: {$from: child_metadata}}
                   without: [template]
                   optional: [selector]
-                description: Other DaemonSet fields.
+                description: Creates a DaemonSet. Takes its other fields, such as `updateStrategy`.
               job:
                 $upstream:
                   schema: io.k8s.api.batch.v1.JobSpec
                   with: {metadata: {$from: child_metadata}}
                   without: [template]
-                description: Other Job fields.
+                description: Creates a Job. Takes its other fields, such as `backoffLimit`.
               cronJob:
                 $upstream:
                   schema: io.k8s.api.batch.v1.CronJobSpec
                   with: {metadata: {$from: child_metadata}}
                   without: [jobTemplate.spec.template]
                   optional: [jobTemplate]
-                description: Other CronJob fields.
+                description: Creates a CronJob. Takes its other fields, of which `schedule` is required.
           status:
             description: Written only by the operator, which preserves conditions of other types.
             type: object
@@ -203,39 +207,44 @@ spec:
             properties:
               observedGeneration: {$from: observed_generation}
               replicas:
-                description: Total pods.
+                description: >-
+                  The child's number of pods. For a DaemonSet its desired pods, for a Job its active pods, and for a CronJob its
+                  active Jobs.
                 type: integer
                 format: int32
               ready:
-                description: Ready pods.
+                description: The number of ready pods.
                 type: integer
                 format: int32
               updated:
-                description: Pods of the newest template.
+                description: The number of pods with the newest template.
                 type: integer
                 format: int32
               selector:
-                description: The pods' label selector as text, for autoscalers.
+                description: The pods' label selector as a string, for autoscalers.
                 type: string
                 maxLength: 4096
               nodes:
-                description: The workload's pods, counted by zone.
+                description: The number of pods on qualified nodes in each zone, without finished or terminating pods.
                 type: object
                 maxProperties: 1000
                 additionalProperties: {type: integer, format: int32}
               release:
-                description: The Release whose images the child was last given.
+                description: The Release whose images were last applied to the child.
                 type: string
               child:
                 description: The object that runs the pods.
                 type: object
                 properties:
-                  apiVersion: {type: string, description: Its API version.}
-                  kind: {type: string, description: Its kind.}
-                  name: {type: string, description: Its name.}
-                  uid: {type: string, description: Its uid.}
-                  region: {type: string, description: The region that it was last applied for.}
-                  applied: {type: string, description: Digests of the applied object and of what the API server stored.}
+                  apiVersion: {type: string, description: "The child's API version."}
+                  kind: {type: string, description: "The child's kind."}
+                  name: {type: string, description: "The child's name."}
+                  uid: {type: string, description: "The child's UID."}
+                  region: {type: string, description: The region that the child was last applied for.}
+                  applied:
+                    description: >-
+                      For the operator's own use: digests of the applied object, and of what the API server stored.
+                    type: string
               conditions:
                 $from: conditions
                 default:

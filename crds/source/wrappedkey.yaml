@@ -31,7 +31,7 @@ spec:
           kind: {$from: kind}
           metadata: {type: object}
           spec:
-            description: The key, and what decrypts it. Immutable.
+            description: The encrypted key, and what decrypts it. Immutable.
             type: object
             required: [region, root, label, algorithm, wrappingKey, ciphertext]
             x-kubernetes-validations:
@@ -39,9 +39,22 @@ spec:
               reason: FieldValueForbidden
               message: spec is immutable
             properties:
-              region: {type: string, maxLength: 253, description: The SovereignRegion whose key service uses it.}
+              region: {type: string, maxLength: 253, description: The SovereignRegion whose key service uses the key.}
               root: {type: string, maxLength: 1024, description: The URI of the root key.}
-              label: {type: string, maxLength: 512, description: 'What the key is, as its label in an HSM would say.'}
-              algorithm: {type: string, enum: [AES, HMAC, ECDSA, RSA], description: The kind of key.}
-              wrappingKey: {type: string, maxLength: 8192, description: 'An AES-256 key, encrypted by the root key.'}
-              ciphertext: {type: string, maxLength: 8192, description: 'The key in base64, encrypted by the wrapping key and bound to label and algorithm.'}
+              label:
+                description: Identifies the key version, like a label in an HSM. See docs/hsm.md#objects-in-the-hsm.
+                type: string
+                maxLength: 512
+              algorithm: {type: string, enum: [AES, HMAC, ECDSA, RSA], description: "The key's type."}
+              wrappingKey:
+                description: >-
+                  An AES-256 key, encrypted by the root key with `rempart-wrapping/REGION` as associated data. The WrappedKey with
+                  that label holds only this key.
+                type: string
+                maxLength: 8192
+              ciphertext:
+                description: >-
+                  The key, encrypted by the wrapping key: base64 of the IV, the AES-GCM ciphertext and the tag. The associated
+                  data is three netstrings: the label, the algorithm, and an empty one.
+                type: string
+                maxLength: 8192

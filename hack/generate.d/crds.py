@@ -13,34 +13,26 @@ CustomResourceDefinition in which two keys stand for something else, wherever a 
       with: {NAME: SCHEMA} these being there too
 
 Keys beside them are added to what they stand for, or take precedence. The result goes to crds/ and, for Helm, in the
-same words to charts/rempart/crds/; the members of a region's spec to the schema of the chart's values. With --check nothing
-is written, and the exit status is 1 where a file would change.
+same words to charts/rempart/crds/. With --check nothing is written, and the exit status is 1 where a file would change.
 The same input always gives the same bytes.
 """
 
 import argparse
 import copy
-import difflib
 import json
 import pathlib
-import re
 import sys
 
 import yaml
 
 import upstream
+from crd_sources import SOURCES
+from generated_files import ROOT, SourceError, differs, write
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-SOURCES = ROOT / "crds" / "source"
 TARGETS = (ROOT / "crds", ROOT / "charts" / "rempart" / "crds")
-CHART_SCHEMA = ROOT / "charts" / "rempart" / "values.schema.json"
 # Client-side `kubectl apply` keeps the whole object as JSON in an annotation, and all annotations together may have
 # 256 KiB.
 MOST_BYTES = 256 * 1024 - 4096
-
-
-class SourceError(Exception):
-    pass
 
 
 def expand(node, fragments, schemas, where):
@@ -129,42 +121,6 @@ def render(source, fragments, schemas, kubernetes):
     return f"{crd['spec']['group']}_{crd['spec']['names']['plural']}.yaml", head + body, size
 
 
-def write(path, text):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(text)
-
-
-def differs(path, text):
-    """Whether the file is not what it should be; says how."""
-    before = path.read_text() if path.exists() else ""
-    if before == text:
-        return False
-    lines = list(difflib.unified_diff(before.splitlines(), text.splitlines(), f"{path.relative_to(ROOT)} as it is",
-                                      "as it should be", lineterm="", n=1))
-    print("\n".join(lines[:40]), file=sys.stderr)
-    if len(lines) > 40:
-        print(f"… and {len(lines) - 40} lines more", file=sys.stderr)
-    return True
-
-
-def fields(schema):
-    """Which members an object of this schema may have, to all depths, as JSON Schema."""
-    if "items" in schema:
-        return {"items": fields(schema["items"])}
-    if "properties" not in schema:
-        return {}
-    members = {name: fields(inner) for name, inner in sorted(schema["properties"].items())}
-    opened = schema.get("x-kubernetes-preserve-unknown-fields", False)
-    return {"properties": members} if opened else {"additionalProperties": False, "properties": members}
-
-
-def chart_schema(crd, definition):
-    """The schema of the chart's values, in which `definition` has the members of the CRD's spec: Helm refuses others by name."""
-    spec = yaml.safe_load(crd)["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
-    line = f'    "{definition}": ' + json.dumps(fields(spec))
-    return re.sub(rf'^    "{definition}": .*(?=,$)', lambda _: line, CHART_SCHEMA.read_text(), flags=re.MULTILINE)
-
-
 def main():
     arguments = argparse.ArgumentParser(description="Makes the CRDs.")
     arguments.add_argument("--openapi", type=pathlib.Path, required=True)
@@ -185,12 +141,6 @@ def main():
             if not options.check:
                 write(target / name, text)
             elif differs(target / name, text):
-                stale += 1
-        if definition := {"sovereignregion.yaml": "regionSpec", "airlock.yaml": "airlockSpec"}.get(source.name):
-            schema = chart_schema(text, definition)
-            if not options.check:
-                write(CHART_SCHEMA, schema)
-            elif differs(CHART_SCHEMA, schema):
                 stale += 1
         print(f"{name}: {len(text.splitlines())} lines, {size / 1024:.0f} KiB as JSON")
     for target in TARGETS:

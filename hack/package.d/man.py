@@ -6,17 +6,13 @@ Usage: man.py [EMULATOR...] PROGRAM
 import re
 import subprocess
 import sys
-from itertools import takewhile
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "generate.d"))
+from program_help import walk
+
 ITEM = re.compile(r"^  (?P<term>\S.*?)(?: {2,}(?P<text>\S.*))?$")
-SUBCOMMAND = re.compile(r"^  [a-z][a-z-]+ {2,}\S")
 EMULATOR = sys.argv[1:-1]
-
-
-def help_of(program: str, words: list[str]) -> list[str]:
-    run = subprocess.run([*EMULATOR, program, *words, "--help"], capture_output=True, text=True, check=True, timeout=60)
-    return run.stdout.strip("\n").split("\n")
 
 
 def quoted(text: str) -> str:
@@ -48,32 +44,17 @@ def body(lines: list[str]) -> list[str]:
     return out
 
 
-def subcommands(lines: list[str], first: bool) -> list[str]:
-    """rempart-keys lists its own without a heading."""
-    if "Subcommands:" in lines:
-        listed = takewhile(SUBCOMMAND.match, lines[lines.index("Subcommands:") + 1 :])
-        return [line.split()[0] for line in listed]
-    return [line.split()[0] for line in lines if first and SUBCOMMAND.match(line)]
-
-
-def sections(program: str, words: list[str]) -> list[str]:
-    """Of the command that these words name, and of those below it."""
-    lines = help_of(program, words)
-    name = " ".join([Path(program).name.replace("kubectl-", "kubectl "), *words])
-    out = [f".SH {quoted(name.upper() if words else 'DESCRIPTION')}", *body(lines)]
-    for below in subcommands(lines, first=not words):
-        out += sections(program, [*words, below])
-    return out
-
-
 def main() -> int:
-    program = sys.argv[-1]
-    name = Path(program).name
+    program = Path(sys.argv[-1]).absolute()
+    name = program.name
     version = subprocess.run([*EMULATOR, program, "--version"], capture_output=True, text=True, check=True, timeout=60).stdout.split()[1]
-    lines = help_of(program, [])
-    summary = next(line for line in lines if line and not line.startswith(("Usage:", " ")))
+    commands = list(walk(program, EMULATOR))
+    summary = next(line for line in commands[0].lines if line and not line.startswith(("Usage:", " ")))
     print(f'.TH {name.upper()} 1 "" "Rempart {version}" "User Commands"')
-    print("\n".join([".SH NAME", f"{quoted(name)} \\- {quoted(summary.rstrip('.'))}", *sections(program, [])]))
+    print(".SH NAME")
+    print(f"{quoted(name)} \\- {quoted(summary.rstrip('.'))}")
+    for command in commands:
+        print("\n".join([f".SH {quoted(command.name.upper() if command.words else 'DESCRIPTION')}", *body(command.lines)]))
     return 0
 
 

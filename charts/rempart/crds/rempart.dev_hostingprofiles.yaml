@@ -54,23 +54,23 @@ spec:
           metadata:
             type: object
           spec:
-            description: The provider's system.
+            description: The provider's hosting system, and its locations.
             properties:
               expires:
-                description: After this time the profile qualifies no node, until its facts are checked again and a later date is set. No expiry if unset.
+                description: 'From this time on, no node qualifies. Check the profile''s facts again, and set a later time. The region''s condition `Ready` warns 30 days ahead. Default: never.'
                 format: date-time
                 maxLength: 64
                 type: string
               locations:
-                description: 'Where the system''s nodes may be. Values match exactly: no prefixes, patterns or case folding.'
+                description: Where the system's nodes may be. Region and zone are matched exactly, and are case-sensitive.
                 items:
                   properties:
                     confirmed:
                       default: true
-                      description: Whether the provider documents this location. If not, it qualifies no node until the SovereignRegion lists it in spec.hosting.locations.
+                      description: Whether the provider documents this location. If false, no node qualifies there until the SovereignRegion lists the location in `spec.hosting.locations`.
                       type: boolean
                     country:
-                      description: The location's country, as an ISO 3166-1 alpha-2 code.
+                      description: 'The location''s country: an ISO 3166-1 alpha-2 code in upper case.'
                       pattern: ^[A-Z]{2}$
                       type: string
                     note:
@@ -79,7 +79,7 @@ spec:
                       minLength: 1
                       type: string
                     providerIDPattern:
-                      description: A regular expression (RE2) searched in the node's spec.providerID; anchor it with ^ and $. If unset, the provider ID is not checked.
+                      description: 'A regular expression (RE2) that must match part of the node''s `spec.providerID`. Anchor it with `^` and `$`. Default: any provider ID.'
                       maxLength: 512
                       minLength: 1
                       type: string
@@ -87,18 +87,18 @@ spec:
                       - message: must be a regular expression in RE2's syntax
                         rule: '''''.matches(self) ? true : true'
                     region:
-                      description: The value that a node's label topology.kubernetes.io/region must have.
+                      description: The value of the node label `topology.kubernetes.io/region`.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                       type: string
                     source:
-                      description: The source of this entry.
+                      description: Where this information comes from.
                       maxLength: 512
                       minLength: 1
                       type: string
                     zones:
-                      description: The values that a node's label topology.kubernetes.io/zone may have.
+                      description: The allowed values of the node label `topology.kubernetes.io/zone`.
                       items:
                         maxLength: 63
                         minLength: 1
@@ -117,17 +117,17 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               note:
-                description: A note for admins. For a defunct system or an expired profile, the reason, which each node's message shows.
+                description: A note for admins. If the system is defunct or the profile has expired, each node's message shows it.
                 maxLength: 512
                 minLength: 1
                 type: string
               provider:
-                description: Who runs it.
+                description: The company that runs the system.
                 maxLength: 128
                 minLength: 1
                 type: string
               refuse:
-                description: Values of topology.kubernetes.io/region that never qualify, even if declared elsewhere. For locations of this or another provider that are easily mistaken for the listed ones.
+                description: Values of `topology.kubernetes.io/region` that never qualify, even if a SovereignRegion lists them. Use it for locations that are easily mistaken for the allowed ones.
                 items:
                   properties:
                     region:
@@ -151,11 +151,11 @@ spec:
                 - region
                 x-kubernetes-list-type: map
               requiredNodeLabels:
-                description: Labels that a node must have to qualify, besides region and zone.
+                description: Labels that a node must have, besides region and zone. See crds/hostingprofile.md#required-node-labels.
                 items:
                   properties:
                     key:
-                      description: 'The label''s key: topology.<domain>/<name>, or <prefix>.node-restriction.kubernetes.io/<name>, which a kubelet cannot set on its own node. The operator caches only node labels of these two forms.'
+                      description: 'The label''s key: `topology.<domain>/<name>` or `<prefix>.node-restriction.kubernetes.io/<name>`. A kubelet cannot set the second form on its own node.'
                       maxLength: 317
                       minLength: 1
                       pattern: ^(topology(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)+|([a-z0-9]([-a-z0-9]*[a-z0-9])?\.)*node-restriction\.kubernetes\.io)/[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
@@ -164,11 +164,11 @@ spec:
                       - message: labels under rempart.node-restriction.kubernetes.io/ are set by Rempart itself, so they prove nothing
                         reason: FieldValueInvalid
                         rule: '!self.startsWith(''rempart.node-restriction.kubernetes.io/'')'
-                      - message: is asked for of every node already; give its values in locations
+                      - message: is always checked; list its allowed values in locations
                         reason: FieldValueInvalid
                         rule: self != 'topology.kubernetes.io/region' && self != 'topology.kubernetes.io/zone'
                     values:
-                      description: The allowed values, matched exactly. Any if unset.
+                      description: 'The allowed values, matched exactly. Default: any non-empty value.'
                       items:
                         maxLength: 63
                         minLength: 1
@@ -192,20 +192,20 @@ spec:
                 - key
                 x-kubernetes-list-type: map
               since:
-                description: Since when it is in that state, as precisely as is known, like 2022, 2022-11 or 2022-11-30.
+                description: 'When the system entered that state: `2022`, `2022-11` or `2022-11-30`.'
                 maxLength: 10
                 pattern: ^[0-9]{4}(-(0[1-9]|1[0-2])(-(0[1-9]|[12][0-9]|3[01]))?)?$
                 type: string
               state:
                 default: Live
-                description: Live is in use. Opening is not generally available yet, but its locations count. Defunct qualifies no node.
+                description: '`Live`: the system is in use. `Opening`: it is not generally available yet, but its nodes qualify. `Defunct`: no node qualifies, and `since` and `note` are required.'
                 enum:
                 - Live
                 - Opening
                 - Defunct
                 type: string
               system:
-                description: The system's name.
+                description: The name of the hosting system.
                 maxLength: 128
                 minLength: 1
                 type: string

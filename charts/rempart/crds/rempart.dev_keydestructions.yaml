@@ -58,15 +58,15 @@ spec:
                 type: string
             type: object
           spec:
-            description: The request that is approved, copied from the TenantKey's spec.destroy, and who approves it. Immutable.
+            description: The approved request, copied from the TenantKey's `spec.destroy`, and who approves it. Immutable.
             properties:
               approvedBy:
-                description: The user who creates this object.
+                description: The user who creates this object. Must differ from `requestedBy`.
                 maxLength: 512
                 minLength: 1
                 type: string
               keyUID:
-                description: The TenantKey's status.keyUID, which names the key in the HSM.
+                description: The TenantKey's `status.keyUID`, which names the key in the HSM.
                 maxLength: 128
                 minLength: 1
                 type: string
@@ -89,7 +89,7 @@ spec:
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 type: string
               request:
-                description: The ID of the tenant's request.
+                description: 'The ID of the tenant''s request: 8 to 32 lower-case letters and digits.'
                 maxLength: 32
                 pattern: ^[a-z0-9]{8,32}$
                 type: string
@@ -99,7 +99,7 @@ spec:
                 minLength: 1
                 type: string
               uid:
-                description: The TenantKey's metadata.uid.
+                description: The TenantKey's `metadata.uid`.
                 maxLength: 128
                 minLength: 1
                 type: string
@@ -163,7 +163,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is true.
                       enum:
                       - 'True'
                       - 'False'
@@ -191,16 +191,16 @@ spec:
                 format: date-time
                 type: string
               destroyedAt:
-                description: When the HSM no longer listed any version.
+                description: When the HSM no longer listed any version of the key.
                 format: date-time
                 type: string
               observedGeneration:
                 default: -1
-                description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+                description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
               phase:
-                description: Scheduled (the waiting period runs), Destroying, Destroyed, Cancelled, or Suspended (nothing is destroyed until an admin approves again). The last three are final.
+                description: '`Scheduled` (the waiting period runs), `Destroying`, `Destroyed`, `Cancelled`, or `Suspended` (nothing is destroyed until an admin approves again). The last three are final.'
                 maxLength: 64
                 type: string
               replica:
@@ -208,7 +208,7 @@ spec:
                 format: int32
                 type: integer
               versions:
-                description: The numbers of the key's versions that are destroyed.
+                description: The numbers of the key versions to destroy.
                 items:
                   format: int64
                   type: integer

@@ -35,10 +35,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: The release, and the signed statement about it.
+            description: The signed statement, and the Release that it approves.
             properties:
               envelope:
-                description: A DSSE envelope (secure-systems-lab/dsse) with an in-toto statement in it.
+                description: A DSSE envelope that contains an in-toto statement.
                 properties:
                   payload:
                     description: The statement, in base64.
@@ -47,16 +47,16 @@ spec:
                     pattern: ^[A-Za-z0-9+/_-]+={0,2}$
                     type: string
                   payloadType:
-                    description: What the payload is.
+                    description: The payload's media type.
                     enum:
                     - application/vnd.in-toto+json
                     type: string
                   signatures:
-                    description: One per signing key.
+                    description: One signature for each signing key.
                     items:
                       properties:
                         keyid:
-                          description: A hint at the signing key. Verification ignores it.
+                          description: 'The ID of the signing key. It is only a hint: verification ignores it.'
                           maxLength: 256
                           type: string
                         sig:
@@ -78,7 +78,7 @@ spec:
                 - signatures
                 type: object
               release:
-                description: The Release that it is for. The signed statement names it too.
+                description: The name of the approved Release, as in the signed statement. Set either this or `restores`.
                 maxLength: 253
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -87,7 +87,7 @@ spec:
                 - message: cannot be changed; make another ReleaseApproval for another release
                   rule: self == oldSelf
               restores:
-                description: Instead of release, the Airlock whose channels the statement restores in a new cluster.
+                description: The name of the Airlock whose releases the statement restores in a new cluster. `kubectl rempart release restore` sets it instead of `release`. See docs/airlock-operations.md#restore-a-cluster.
                 maxLength: 253
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$

@@ -55,13 +55,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: What is released. Images, chart, version, channel and airlock cannot change.
+            description: What is released, and the controls of its rollout.
             properties:
               aborted:
-                description: If true, workloads roll back to the previous release. An aborted release needs new approvals, for a higher attempt.
+                description: 'Rolls workloads back to the previous release. A retry needs a higher `attempt`, and new approvals. Default: `false`.'
                 type: boolean
               airlock:
-                description: The Airlock whose rules apply.
+                description: The Airlock whose policy applies.
                 maxLength: 253
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -70,13 +70,13 @@ spec:
                 - message: cannot be changed; make another Release
                   rule: self == oldSelf
               attempt:
-                description: Set it above status.attempt to retry a release after a rollback or an abort. After an abort, approvals are valid for one attempt only.
+                description: 'Set it above `status.attempt` to retry a release that was rolled back or aborted. The retry needs new approvals. The value cannot be lowered. Default: `1`.'
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               channel:
-                description: The channel that workloads follow, such as web. Its versions only increase.
+                description: The channel that workloads follow, such as `web`. Its versions only increase.
                 maxLength: 63
                 minLength: 1
                 pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
@@ -85,16 +85,16 @@ spec:
                 - message: cannot be changed; make another Release
                   rule: self == oldSelf
               chart:
-                description: The Helm chart that installs the images. Approvers review what it changes. Workloads get it from Helm or Flux, and the operator writes no images into them.
+                description: The Helm chart that installs the images. Approvers review what it changes. Helm or Flux installs it, and the operator writes no images into its workloads. See docs/airlock-chart-review.md.
                 properties:
                   ref:
-                    description: Repository and digest, without the registry's host, such as acme/charts/web@sha256:….
+                    description: The repository and digest, without the registry's host, such as `acme/charts/web@sha256:…`.
                     maxLength: 325
                     minLength: 1
                     pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64}$
                     type: string
                   version:
-                    description: The version in its Chart.yaml. spec.version if unset.
+                    description: 'The version in the chart''s `Chart.yaml`. Default: `spec.version`.'
                     maxLength: 128
                     minLength: 1
                     pattern: ^v?[0-9]{1,9}(\.[0-9]{1,9}){0,2}(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?(\+[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?$
@@ -106,17 +106,17 @@ spec:
                 - message: cannot be changed; make another Release
                   rule: self == oldSelf
               images:
-                description: The images, each by its digest.
+                description: The images, each pinned by digest.
                 items:
                   properties:
                     name:
-                      description: The image's name in a workload's spec.update.images.
+                      description: The image's name, which a TenantWorkload's `spec.update.images` refers to.
                       maxLength: 63
                       minLength: 1
                       pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                       type: string
                     ref:
-                      description: Repository and digest, without the registry's host, such as acme/web@sha256:….
+                      description: The repository and digest, without the registry's host, such as `acme/web@sha256:…`. A tag is rejected.
                       maxLength: 325
                       minLength: 1
                       pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*@sha256:[0-9a-f]{64}$
@@ -135,21 +135,21 @@ spec:
                 - message: cannot be changed; make another Release
                   rule: self == oldSelf
               paused:
-                description: While true, no further workload gets the release.
+                description: 'Pauses the rollout: no more workloads are updated. Default: `false`.'
                 type: boolean
               urgent:
-                description: The release overtakes one that is rolling out. Approvers sign this field, so a change needs new approvals.
+                description: Lets the release overtake one that is rolling out. Approvers sign this field, so a change needs new approvals. See docs/airlock-operations.md#urgent-fixes.
                 properties:
                   ignoreWindows:
-                    description: It also rolls out outside maintenance windows.
+                    description: 'Also rolls out outside maintenance windows. Default: `false`.'
                     type: boolean
                   reason:
-                    description: Why it is urgent.
+                    description: Why the release is urgent.
                     maxLength: 200
                     minLength: 1
                     type: string
                   soak:
-                    description: No wave soaks for longer than this. 10m if unset.
+                    description: 'The longest soak time of any wave. Default: `10m`.'
                     maxLength: 40
                     pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                     type: string
@@ -157,7 +157,7 @@ spec:
                 - reason
                 type: object
               version:
-                description: A semantic version, such as 2.4.1.
+                description: A semantic version, such as `2.4.1`.
                 maxLength: 128
                 minLength: 1
                 pattern: ^v?[0-9]{1,9}(\.[0-9]{1,9}){0,2}(-[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?(\+[0-9A-Za-z-]+(\.[0-9A-Za-z-]+)*)?$
@@ -173,7 +173,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - fieldPath: .attempt
-              message: 'cannot go down: approvals of the attempts before would count again'
+              message: cannot be lowered, because approvals of earlier attempts would count again
               rule: '!has(oldSelf.attempt) || (has(self.attempt) && self.attempt >= oldSelf.attempt)'
             - fieldPath: .chart
               message: cannot be changed; make another Release
@@ -184,7 +184,7 @@ spec:
             description: Written only by the operator, which preserves conditions of other types.
             properties:
               approvals:
-                description: Who approved the release, and when. It does not change after the rollout has ended.
+                description: Whose approvals count, and when they arrived. The list does not change after the rollout has ended.
                 items:
                   properties:
                     at:
@@ -192,7 +192,7 @@ spec:
                       format: date-time
                       type: string
                     key:
-                      description: The id of the approver's key.
+                      description: The ID of the approver's key.
                       type: string
                     name:
                       description: The approver's name in the Airlock.
@@ -204,7 +204,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               approvers:
-                description: Approvers with a valid approval.
+                description: The approvers whose approvals count, or counted when the rollout ended.
                 items:
                   type: string
                 maxItems: 16
@@ -244,7 +244,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is true.
                       enum:
                       - 'True'
                       - 'False'
@@ -268,26 +268,26 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               evaluation:
-                description: What the evaluator found in the quarantine. The conditions Evaluated and Promoted sum it up.
+                description: With a quarantine, the result of evaluating the release evidence. The conditions `Evaluated` and `Promoted` summarize it.
                 properties:
                   accepted:
-                    description: The findings that approvers accepted, while that has not expired.
+                    description: The findings that approvers have accepted, until the acceptance expires.
                     items:
                       properties:
                         by:
-                          description: The approver.
+                          description: The approver who accepted it.
                           maxLength: 63
                           type: string
                         id:
-                          description: The vulnerability.
+                          description: The vulnerability's ID.
                           maxLength: 128
                           type: string
                         reason:
-                          description: Why, in the approver's words.
+                          description: The reason that the approver gave.
                           maxLength: 200
                           type: string
                         until:
-                          description: When it expires.
+                          description: When the acceptance expires.
                           format: date-time
                           type: string
                       type: object
@@ -295,11 +295,11 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   attempt:
-                    description: The attempt that it is about.
+                    description: The attempt that was evaluated.
                     format: int32
                     type: integer
                   blocking:
-                    description: The first 200 ids of the vulnerabilities above maxSeverity, and of the gaps in its scans.
+                    description: The first 200 IDs of vulnerabilities above `maxSeverity`, and of gaps in the scans.
                     items:
                       maxLength: 128
                       type: string
@@ -307,7 +307,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   checks:
-                    description: One per image and kind of evidence that the Airlock requires.
+                    description: 'The evidence checks: one for each image and each kind of evidence that the Airlock requires.'
                     items:
                       properties:
                         evidence:
@@ -319,15 +319,15 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         image:
-                          description: The image's name in spec.images.
+                          description: The image's name in `spec.images`.
                           maxLength: 63
                           type: string
                         message:
-                          description: Why, in words.
+                          description: Explains the result of this evidence check.
                           maxLength: 1024
                           type: string
                         name:
-                          description: What is checked.
+                          description: The kind of evidence.
                           enum:
                           - source
                           - signature
@@ -336,11 +336,11 @@ spec:
                           - vulnerabilities
                           type: string
                         reason:
-                          description: Why, as one CamelCase word.
+                          description: The cause of the result, as one CamelCase word.
                           maxLength: 63
                           type: string
                         result:
-                          description: Error means that the result is unknown.
+                          description: The result of this evidence check. `Error` means that it is unknown.
                           enum:
                           - Passed
                           - Failed
@@ -358,53 +358,53 @@ spec:
                     additionalProperties:
                       format: int32
                       type: integer
-                    description: How many vulnerabilities of each severity the newest reports have, without those that VEX dismisses.
+                    description: The number of vulnerabilities of each severity in the newest reports, without those that VEX dismisses.
                     maxProperties: 5
                     type: object
                   message:
-                    description: The result, in words.
+                    description: Explains the result of the evaluation.
                     maxLength: 1024
                     type: string
                   promotion:
                     description: Whether the images were copied to the region's registry.
                     properties:
                       message:
-                        description: The same, in words.
+                        description: Explains the state of the promotion.
                         maxLength: 1024
                         type: string
                       reason:
-                        description: Promoted, or what it waits for, as one CamelCase word.
+                        description: '`Promoted`, or what the promotion waits for, as one CamelCase word.'
                         maxLength: 63
                         type: string
                     type: object
                   result:
-                    description: The worst of its checks, by the newest evidence.
+                    description: The worst result of the evidence checks, based on the newest evidence.
                     enum:
                     - Passed
                     - Failed
                     - Error
                     type: string
                   rules:
-                    description: The digest of the Airlock's rules that were applied.
+                    description: The digest of the Airlock's policy that was applied.
                     maxLength: 64
                     type: string
                   uid:
-                    description: The metadata.uid of the Release that it is about.
+                    description: The `metadata.uid` of the evaluated Release.
                     maxLength: 64
                     type: string
                 type: object
               keys:
-                description: The keys that verified its images.
+                description: Which key verified each image.
                 items:
                   properties:
                     id:
-                      description: The id of the key or keyless identity, or unsigned.
+                      description: The ID of the key or keyless identity, or `unsigned`.
                       type: string
                     image:
-                      description: The image's name in spec.images.
+                      description: The image's name in `spec.images`.
                       type: string
                     name:
-                      description: The key's name in the Airlock at that time.
+                      description: The signer's name in the Airlock when the image was verified.
                       type: string
                     trusted:
                       description: Whether the Airlock still accepts this key for the image.
@@ -419,7 +419,7 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               message:
-                description: What it waits for, or why it is in this state.
+                description: What the release waits for, or why it is in this state.
                 maxLength: 1024
                 type: string
               notices:
@@ -427,11 +427,11 @@ spec:
                 items:
                   properties:
                     attempt:
-                      description: The attempt that it is about.
+                      description: The release's attempt in which the event happened.
                       format: int32
                       type: integer
                     event:
-                      description: What happened.
+                      description: The event that is notified.
                       maxLength: 63
                       type: string
                     message:
@@ -439,11 +439,11 @@ spec:
                       maxLength: 1024
                       type: string
                     since:
-                      description: When it happened.
+                      description: When the event happened.
                       format: date-time
                       type: string
                     state:
-                      description: Waiting (for a retry), Sending, Sent, or Failed (given up, also if it is unknown whether it arrived).
+                      description: The delivery state. `Waiting` means that it will be retried. `Failed` means that the operator gave up, or does not know whether it arrived.
                       enum:
                       - Waiting
                       - Sending
@@ -455,11 +455,11 @@ spec:
                       maxLength: 63
                       type: string
                     tried:
-                      description: The last delivery attempt.
+                      description: The time of the last delivery attempt.
                       format: date-time
                       type: string
                     tries:
-                      description: Delivery attempts.
+                      description: The number of delivery attempts.
                       format: int32
                       type: integer
                   required:
@@ -476,7 +476,7 @@ spec:
                 x-kubernetes-list-type: map
               observedGeneration:
                 default: -1
-                description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+                description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
               region:
@@ -484,11 +484,11 @@ spec:
                 maxLength: 63
                 type: string
               since:
-                description: When it entered its state.
+                description: When the release entered its current state.
                 format: date-time
                 type: string
               state:
-                description: The release's state.
+                description: The release's state. See crds/airlock.md#release-states.
                 enum:
                 - Pending
                 - Waiting
@@ -502,15 +502,15 @@ spec:
                 - Superseded
                 type: string
               uid:
-                description: The metadata.uid of the Release that this status describes. A status copied from another Release admits nothing.
+                description: The `metadata.uid` of the Release that this status describes. A status copied from another Release admits no image.
                 maxLength: 64
                 type: string
               waves:
-                description: Progress by wave.
+                description: The progress of each wave.
                 items:
                   properties:
                     excused:
-                      description: Workloads, as namespace/name, that are unready for reasons other than the release. They do not count against it.
+                      description: The workloads, as `namespace/name`, that are unready for reasons other than the release. They do not count as failures.
                       items:
                         maxLength: 330
                         type: string
@@ -522,7 +522,7 @@ spec:
                       items:
                         properties:
                           answer:
-                            description: Whether the value is within bounds. Unknown if there is no usable result.
+                            description: Whether the value is within its bounds. `Unknown` if the query gave no usable result.
                             enum:
                             - 'Yes'
                             - 'No'
@@ -533,7 +533,7 @@ spec:
                             format: date-time
                             type: string
                           failures:
-                            description: Consecutive failures.
+                            description: The number of consecutive failures.
                             format: int32
                             type: integer
                           message:
@@ -544,7 +544,7 @@ spec:
                             description: The metric check's name.
                             type: string
                           value:
-                            description: The last value.
+                            description: The query's last value.
                             maxLength: 64
                             type: string
                           wanted:
@@ -562,26 +562,26 @@ spec:
                       - name
                       x-kubernetes-list-type: map
                     held:
-                      description: How long it was paused before.
+                      description: How long the soak time was paused before `heldSince`.
                       maxLength: 40
                       type: string
                     heldSince:
-                      description: Since when the soak has been paused by a metric check or a lack of pods.
+                      description: When the soak time was paused, by a metric check or because no pod runs the release.
                       format: date-time
                       type: string
                     name:
                       description: The wave's name.
                       type: string
                     soakStarted:
-                      description: When its soak began.
+                      description: When the wave's soak time began.
                       format: date-time
                       type: string
                     soakUntil:
-                      description: When it is done if nothing breaks.
+                      description: When the soak time ends, if nothing fails.
                       format: date-time
                       type: string
                     started:
-                      description: When its first workload got the release.
+                      description: When the wave's first workload was updated.
                       format: date-time
                       type: string
                     state:
@@ -595,32 +595,32 @@ spec:
                       - Broken
                       type: string
                     total:
-                      description: Workloads of the wave.
+                      description: The number of workloads in the wave, without those that failed or were skipped.
                       format: int32
                       type: integer
                     unnamed:
-                      description: How many more are omitted from the list.
+                      description: How many more workloads are omitted from `workloads`.
                       format: int32
                       type: integer
                     updated:
-                      description: Workloads that are ready with the release.
+                      description: The number of workloads that are updated and ready.
                       format: int32
                       type: integer
                     workloads:
-                      description: The workloads that block the wave, were left out or failed. A release names at most 1,000.
+                      description: The workloads that block the wave, were skipped or failed. A Release lists at most 1,000 in all.
                       items:
                         properties:
                           name:
-                            description: namespace/name of a TenantWorkload, namespace/kind/name, or namespace/* for all.
+                            description: '`namespace/name` for a TenantWorkload, `namespace/kind/name` for another workload, or `namespace/*` for a whole namespace.'
                             type: string
                           reason:
-                            description: Why.
+                            description: Why the workload is in this state. See docs/airlock.md#stuck-rollouts.
                             type: string
                           runs:
-                            description: The Release whose images its template has.
+                            description: The Release whose images are in the workload's pod template.
                             type: string
                           state:
-                            description: What it means for the wave.
+                            description: '`Blocking`: the wave waits for the workload. `LeftOut`: it was skipped, and catches up when it can. `Failed`: the release failed in it.'
                             enum:
                             - Blocking
                             - LeftOut

@@ -58,19 +58,19 @@ spec:
             description: Who needs access, why, at which level and until when. Immutable.
             properties:
               country:
-                description: Where the person works from, as an ISO 3166-1 alpha-2 code. It is declared, not verified.
+                description: 'Where the person works from: an ISO 3166-1 alpha-2 code in upper case. It is declared, not verified.'
                 maxLength: 2
                 pattern: ^[A-Z]{2}$
                 type: string
               level:
-                description: Look reads pods, events and logs. Exec can also run commands in pods.
+                description: '`Look` allows reading pods, events and logs. `Exec` also allows running commands in pods.'
                 enum:
                 - Look
                 - Exec
                 maxLength: 4
                 type: string
               person:
-                description: The Kubernetes user name of the person who gets access.
+                description: The Kubernetes user name of the person who gets access. They get a token only if they are in the region's `access.support.staff`.
                 maxLength: 253
                 minLength: 1
                 type: string
@@ -80,7 +80,7 @@ spec:
                 minLength: 1
                 type: string
               until:
-                description: When the access ends, in RFC 3339.
+                description: When the access ends. At the time of approval, it must be within the region's `access.support.maxDuration`.
                 format: date-time
                 maxLength: 40
                 type: string
@@ -140,7 +140,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is true.
                       enum:
                       - 'True'
                       - 'False'
@@ -165,11 +165,11 @@ spec:
                 x-kubernetes-list-type: map
               observedGeneration:
                 default: -1
-                description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+                description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
               phase:
-                description: Requested, Active, Expired or Revoked.
+                description: '`Requested`: not approved yet. `Active`: the support account exists, and `until` has not passed. `Expired`: it has passed. `Revoked`: the account was deleted, or the request was revoked, before the end.'
                 maxLength: 64
                 type: string
             type: object

@@ -65,7 +65,7 @@ spec:
             properties:
               algorithm:
                 default: aes256-gcm
-                description: aes256-gcm encrypts; ecdsa-p256 and the RSA keys sign; hmac authenticates messages.
+                description: '`aes256-gcm` encrypts (NIST SP 800-38D). `ecdsa-p256` signs (FIPS 186-5). The RSA keys sign with PSS or PKCS#1 v1.5. `hmac` authenticates messages.'
                 enum:
                 - aes256-gcm
                 - ecdsa-p256
@@ -78,7 +78,7 @@ spec:
                 - message: cannot be changed; make another TenantKey for another algorithm
                   rule: self == oldSelf
               allow:
-                description: Which pods of this namespace may use it. None if empty.
+                description: 'Which pods of this namespace may use the key. Each entry has either `workload` or `serviceAccount`. Default: none.'
                 items:
                   properties:
                     serviceAccount:
@@ -101,24 +101,24 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               destroy:
-                description: The tenant's request to destroy the key, set by `kubectl rempart key destroy`. It disables the key at once. An admin of the region must approve it. Removing it cancels the request.
+                description: The tenant's request to destroy the key, set by `kubectl rempart key destroy`. It disables the key at once. An admin of the region must approve it. Removing it cancels the request. See docs/key-destruction.md.
                 properties:
                   keyUID:
-                    description: The key to destroy, as in status.keyUID.
+                    description: The key to destroy, as in `status.keyUID`.
                     maxLength: 128
                     type: string
                   request:
-                    description: A random ID that the approval names.
+                    description: A random ID of 8 to 32 lower-case letters and digits. The approval names it.
                     maxLength: 32
                     pattern: ^[a-z0-9]{8,32}$
                     type: string
                   requestedBy:
-                    description: The user who asks.
+                    description: The user who requests the destruction.
                     maxLength: 512
                     minLength: 1
                     type: string
                   uid:
-                    description: This TenantKey's metadata.uid. With another value the request is ignored, so a copy from Git or a backup has no effect.
+                    description: This TenantKey's `metadata.uid`. With another value the request is ignored, so a copy from Git or a backup has no effect.
                     maxLength: 128
                     type: string
                 required:
@@ -128,7 +128,7 @@ spec:
                 - requestedBy
                 type: object
               disabledVersions:
-                description: Single versions that cannot be used, for example a compromised one. They stay in the HSM.
+                description: 'Individual versions that cannot be used, such as a compromised one. They stay in the HSM: remove an entry to use that version again.'
                 items:
                   format: int32
                   maximum: 1000
@@ -138,13 +138,13 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               minVersion:
-                description: Versions below it are retired. They cannot be used, and stay in the HSM; lower it to use them again.
+                description: 'Retires the versions below this one. They cannot be used, but stay in the HSM: lower the value to use them again. See docs/keys.md#retire-or-disable-versions. Default: `1`.'
                 format: int32
                 maximum: 1000
                 minimum: 1
                 type: integer
               operations:
-                description: The allowed operations. A data key needs encrypt; rewrap needs encrypt and decrypt. rotate creates a new version; older versions still decrypt and verify.
+                description: What pods may do with the key. `aes256-gcm` supports `encrypt` and `decrypt`, ECDSA and RSA support `sign` and `verify`, and `hmac` supports `hmac` and `verify`. All support `rotate`, which creates a new version; older versions still decrypt and verify. A data key (`datakey`) needs `encrypt`, and `rewrap` needs `encrypt` and `decrypt`.
                 items:
                   enum:
                   - encrypt
@@ -159,16 +159,16 @@ spec:
                 type: array
                 x-kubernetes-list-type: set
               rateLimit:
-                description: Uses beyond it get 429 with Retry-After. Each item of a batch is a use, and each replica counts its own.
+                description: 'A rate limit for this key. A request beyond it gets HTTP 429 with `Retry-After`. Each item of a batch counts as one use, and each replica of the key service counts separately. See docs/keys.md#rate-limits-and-fairness. Default: no limit.'
                 properties:
                   burst:
-                    description: Uses at once after a pause; usesPerSecond if unset.
+                    description: 'How many uses are allowed at once after an idle period. Default: `usesPerSecond`.'
                     format: int32
                     maximum: 1000000
                     minimum: 1
                     type: integer
                   usesPerSecond:
-                    description: The sustained rate.
+                    description: The sustained number of key uses per second.
                     format: int32
                     maximum: 1000000
                     minimum: 1
@@ -177,16 +177,16 @@ spec:
                 - usesPerSecond
                 type: object
               region:
-                description: The SovereignRegion whose HSM stores the key, and on whose nodes its pods run. If unset, the namespace's label rempart.dev/region names it.
+                description: 'The SovereignRegion whose HSM stores the key. Only pods on its nodes can use the key. If you change the region, you get another key. Default: the namespace''s label `rempart.dev/region`.'
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 type: string
               rotation:
-                description: Automatic rotation. It does not need the operation rotate, which is for pods.
+                description: 'Automatic key rotation. It does not need the operation `rotate`, which is for pods. See docs/keys.md#rotate-a-key. Default: never.'
                 properties:
                   every:
-                    description: A new version is created when the latest is this old, like 90d or 12h. A key has at most 1000 versions.
+                    description: 'A new version is created when the latest one is this old: whole days like `90d`, or a duration of at least `1h`. A key has at most 1,000 versions.'
                     maxLength: 40
                     pattern: ^([1-9][0-9]{0,3}d|([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4})$
                     type: string
@@ -251,7 +251,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is true.
                       enum:
                       - 'True'
                       - 'False'
@@ -275,7 +275,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               destruction:
-                description: The progress of spec.destroy.
+                description: The progress of `spec.destroy`.
                 properties:
                   certificate:
                     description: The signed certificate of destruction, a DSSE envelope.
@@ -289,11 +289,11 @@ spec:
                     format: date-time
                     type: string
                   message:
-                    description: What happens next, or why nothing does.
+                    description: What happens next, or what the destruction waits for.
                     maxLength: 4096
                     type: string
                   phase:
-                    description: Requested, Scheduled, Suspended, Destroying or Destroyed.
+                    description: '`Requested`, `Scheduled`, `Suspended`, `Destroying` or `Destroyed`.'
                     maxLength: 32
                     type: string
                   request:
@@ -306,7 +306,7 @@ spec:
                     type: string
                 type: object
               disabledVersions:
-                description: spec.disabledVersions, once the key service applies it.
+                description: The value of `spec.disabledVersions` that the key service has applied.
                 items:
                   format: int64
                   type: integer
@@ -314,35 +314,35 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               keyUID:
-                description: The UID of the TenantKey that the key in use was created for. It is part of the key's label in the HSM.
+                description: Identifies the key in the HSM. It is the UID of the TenantKey that the key was created for, and is part of the key's label.
                 maxLength: 128
                 type: string
               latestVersion:
-                description: The version that encrypts and signs by default.
+                description: The version that encrypts and signs, unless a client names another.
                 format: int64
                 type: integer
               minVersion:
-                description: spec.minVersion, once the key service applies it. Unset for 1.
+                description: The value of `spec.minVersion` that the key service has applied. Unset for 1.
                 format: int64
                 type: integer
               nextRotation:
-                description: When spec.rotation.every creates the next version.
+                description: When `spec.rotation.every` creates the next version.
                 format: date-time
                 type: string
               observedGeneration:
                 default: -1
-                description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+                description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
               pending:
-                description: A version that is being created. Only the staged key that is named here can become it.
+                description: Set briefly while a replica creates a version. Only the key named here can become that version.
                 properties:
                   label:
-                    description: The label that it gets.
+                    description: The new key's final label in the HSM.
                     maxLength: 512
                     type: string
                   staged:
-                    description: The key's label in the HSM until it is complete.
+                    description: The new key's temporary label in the HSM.
                     maxLength: 512
                     type: string
                 required:
@@ -354,11 +354,11 @@ spec:
                 maxLength: 63
                 type: string
               state:
-                description: Active (usable), Pending (not created yet), Waiting (for a region admin to decide whether it gets the former key of this name), Invalid (unusable spec), Disabled, Destroyed or Deleting.
+                description: '`Active` (usable), `Pending` (not created yet), `Waiting` (an admin must decide whether it gets the former key of this name), `Invalid` (unusable spec), `Disabled`, `Destroyed` or `Deleting`. The reason of the condition `Ready` has the cause.'
                 maxLength: 64
                 type: string
               uses:
-                description: The number of uses recorded so far. The ledger (audit log) has each use.
+                description: The number of key uses, updated at most once a minute. The ledger (audit log) records each use.
                 format: int64
                 type: integer
               versions:
@@ -366,31 +366,31 @@ spec:
                 items:
                   properties:
                     created:
-                      description: When it was created.
+                      description: When the version was created.
                       format: date-time
                       type: string
                     formerStore:
-                      description: The former key store that has it. Unset for the current store.
+                      description: The former key store that has this version. Unset for the current store. See docs/key-stores.md.
                       maxLength: 128
                       type: string
                     lastUsed:
-                      description: When it was last used, updated once a minute. Unset if no use is known.
+                      description: When the version was last used, updated once a minute. Unset if no use is known.
                       format: date-time
                       type: string
                     protection:
-                      description: Software or Hardware, as its PKCS#11 module says; or Wrapped.
+                      description: '`Software` or `Hardware`, as the PKCS#11 module reports, or `Wrapped`.'
                       maxLength: 32
                       type: string
                     publicKey:
-                      description: Its public key in PEM, if it has one.
+                      description: For a signing key, the version's public key in PEM.
                       maxLength: 4096
                       type: string
                     state:
-                      description: Retired or Disabled. Unset if it can be used.
+                      description: '`Retired` or `Disabled`. Unset if the version can be used.'
                       maxLength: 32
                       type: string
                     version:
-                      description: Its number; the first is 1.
+                      description: The version's number. The first is 1.
                       format: int64
                       type: integer
                   required:

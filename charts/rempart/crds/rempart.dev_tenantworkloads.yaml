@@ -64,7 +64,7 @@ spec:
             description: What to run, and where.
             properties:
               cronJob:
-                description: Other CronJob fields.
+                description: Creates a CronJob. Takes its other fields, of which `schedule` is required.
                 properties:
                   concurrencyPolicy:
                     description: Specifies how to treat concurrent executions of a Job.
@@ -266,7 +266,7 @@ spec:
                         type: object
                     type: object
                   metadata:
-                    description: Labels and annotations of the child itself. Its pods get the template's.
+                    description: Labels and annotations of the child object itself. Its pods get those of the template.
                     properties:
                       annotations:
                         additionalProperties:
@@ -303,10 +303,10 @@ spec:
                 - schedule
                 type: object
               daemonSet:
-                description: Other DaemonSet fields.
+                description: Creates a DaemonSet. Takes its other fields, such as `updateStrategy`.
                 properties:
                   metadata:
-                    description: Labels and annotations of the child itself. Its pods get the template's.
+                    description: Labels and annotations of the child object itself. Its pods get those of the template.
                     properties:
                       annotations:
                         additionalProperties:
@@ -391,10 +391,10 @@ spec:
                     type: object
                 type: object
               deployment:
-                description: Other Deployment fields. This is the default kind.
+                description: Creates a Deployment, which is the default kind. Takes its other fields, such as `strategy`.
                 properties:
                   metadata:
-                    description: Labels and annotations of the child itself. Its pods get the template's.
+                    description: Labels and annotations of the child object itself. Its pods get those of the template.
                     properties:
                       annotations:
                         additionalProperties:
@@ -486,7 +486,7 @@ spec:
                     type: object
                 type: object
               job:
-                description: Other Job fields.
+                description: Creates a Job. Takes its other fields, such as `backoffLimit`.
                 properties:
                   activeDeadlineSeconds:
                     description: Specifies the duration in seconds relative to the startTime that the job may be continuously active before the system tries to terminate it; value must be …
@@ -521,7 +521,7 @@ spec:
                     format: int32
                     type: integer
                   metadata:
-                    description: Labels and annotations of the child itself. Its pods get the template's.
+                    description: Labels and annotations of the child object itself. Its pods get those of the template.
                     properties:
                       annotations:
                         additionalProperties:
@@ -673,7 +673,7 @@ spec:
                     type: integer
                 type: object
               keys:
-                description: TenantKeys of this namespace that the pods use. They get a token for the key service, its CA and the environment that Vault's clients read.
+                description: The TenantKeys of this namespace that the pods use. The pods get a service account token for the key service, its CA certificate, and the environment variables that Vault clients read. See docs/keys.md#use-a-key-from-a-pod.
                 items:
                   maxLength: 63
                   minLength: 1
@@ -688,21 +688,21 @@ spec:
                 properties:
                   minZones:
                     default: 1
-                    description: Pods stay pending rather than run in fewer zones.
+                    description: The minimum number of zones, for high availability. Pods stay Pending rather than run in fewer.
                     format: int32
                     maximum: 100
                     minimum: 1
                     type: integer
                   spread:
                     default: Zone
-                    description: The topology over which pods are spread evenly.
+                    description: Spreads the pods evenly over zones, over nodes, or not at all.
                     enum:
                     - Zone
                     - Node
                     - None
                     type: string
                   zones:
-                    description: The zones of the region to run in; all of them when empty.
+                    description: 'The region''s zones to run in. Default: all.'
                     items:
                       maxLength: 63
                       minLength: 1
@@ -718,22 +718,22 @@ spec:
                   reason: FieldValueInvalid
                   rule: '!has(self.zones) || size(self.zones) == 0 || self.minZones <= size(self.zones)'
               region:
-                description: The SovereignRegion that the pods are restricted to. If unset, the namespace's label rempart.dev/region names it.
+                description: 'The SovereignRegion that the pods are restricted to. Default: the namespace''s label `rempart.dev/region`.'
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 type: string
               replicas:
                 default: 1
-                description: How many pods run, for a deployment or statefulSet.
+                description: The number of pods of a Deployment or StatefulSet. `kubectl scale` and autoscalers work on the TenantWorkload. If you omit this field, an autoscaler may scale the child instead. See crds/tenantworkload.md#fields-that-other-tools-may-change.
                 format: int32
                 minimum: 0
                 type: integer
               statefulSet:
-                description: Other StatefulSet fields.
+                description: Creates a StatefulSet. Takes its other fields, such as `volumeClaimTemplates`.
                 properties:
                   metadata:
-                    description: Labels and annotations of the child itself. Its pods get the template's.
+                    description: Labels and annotations of the child object itself. Its pods get those of the template.
                     properties:
                       annotations:
                         additionalProperties:
@@ -1013,7 +1013,7 @@ spec:
                     x-kubernetes-list-type: atomic
                 type: object
               template:
-                description: The pods, the same for every kind of child.
+                description: The pod template, for every kind of child.
                 properties:
                   metadata:
                     description: Standard object's metadata.
@@ -5383,16 +5383,16 @@ spec:
                 - spec
                 type: object
               update:
-                description: Takes images from a channel's releases as an airlock rolls them out. They replace the template's images, which may be omitted.
+                description: Takes the images from a channel's releases, as an airlock rolls them out. They replace the template's images, which you may omit. Not for a Job. See docs/airlock.md.
                 properties:
                   airlock:
-                    description: The Airlock.
+                    description: The name of the Airlock.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   channel:
-                    description: The channel of its releases.
+                    description: The channel whose releases the workload follows.
                     maxLength: 63
                     minLength: 1
                     pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
@@ -5402,7 +5402,7 @@ spec:
                       maxLength: 63
                       minLength: 1
                       type: string
-                    description: Which container, or init container, runs which of the release's images.
+                    description: Maps the name of each container or init container to the name of an image in the Release.
                     maxProperties: 50
                     minProperties: 1
                     type: object
@@ -5418,11 +5418,11 @@ spec:
             - message: at most one of deployment, statefulSet, daemonSet, job and cronJob may be given
               rule: '[has(self.deployment), has(self.statefulSet), has(self.daemonSet), has(self.job), has(self.cronJob)].filter(given, given).size() <= 1'
             - fieldPath: .template.spec.restartPolicy
-              message: must be OnFailure (what it is when left out) or Never for a job or cronJob
+              message: must be OnFailure (the default) or Never for a job or cronJob
               reason: FieldValueInvalid
               rule: '!(has(self.job) || has(self.cronJob)) || !has(self.template.spec.restartPolicy) || self.template.spec.restartPolicy in [''OnFailure'', ''Never'']'
             - fieldPath: .template.spec.restartPolicy
-              message: must be Always, or left out, for a deployment, statefulSet or daemonSet
+              message: must be Always, or unset, for a deployment, statefulSet or daemonSet
               reason: FieldValueInvalid
               rule: has(self.job) || has(self.cronJob) || !has(self.template.spec.restartPolicy) || self.template.spec.restartPolicy == 'Always'
             - fieldPath: .update
@@ -5438,22 +5438,22 @@ spec:
                 description: The object that runs the pods.
                 properties:
                   apiVersion:
-                    description: Its API version.
+                    description: The child's API version.
                     type: string
                   applied:
-                    description: Digests of the applied object and of what the API server stored.
+                    description: 'For the operator''s own use: digests of the applied object, and of what the API server stored.'
                     type: string
                   kind:
-                    description: Its kind.
+                    description: The child's kind.
                     type: string
                   name:
-                    description: Its name.
+                    description: The child's name.
                     type: string
                   region:
-                    description: The region that it was last applied for.
+                    description: The region that the child was last applied for.
                     type: string
                   uid:
-                    description: Its uid.
+                    description: The child's UID.
                     type: string
                 type: object
               conditions:
@@ -5486,7 +5486,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is true.
                       enum:
                       - 'True'
                       - 'False'
@@ -5513,31 +5513,31 @@ spec:
                 additionalProperties:
                   format: int32
                   type: integer
-                description: The workload's pods, counted by zone.
+                description: The number of pods on qualified nodes in each zone, without finished or terminating pods.
                 maxProperties: 1000
                 type: object
               observedGeneration:
                 default: -1
-                description: The metadata.generation that this status describes; -1 until a controller has reconciled the object.
+                description: The `metadata.generation` that this status describes. It is -1 until a controller has reconciled the object.
                 format: int64
                 type: integer
               ready:
-                description: Ready pods.
+                description: The number of ready pods.
                 format: int32
                 type: integer
               release:
-                description: The Release whose images the child was last given.
+                description: The Release whose images were last applied to the child.
                 type: string
               replicas:
-                description: Total pods.
+                description: The child's number of pods. For a DaemonSet its desired pods, for a Job its active pods, and for a CronJob its active Jobs.
                 format: int32
                 type: integer
               selector:
-                description: The pods' label selector as text, for autoscalers.
+                description: The pods' label selector as a string, for autoscalers.
                 maxLength: 4096
                 type: string
               updated:
-                description: Pods of the newest template.
+                description: The number of pods with the newest template.
                 format: int32
                 type: integer
             type: object

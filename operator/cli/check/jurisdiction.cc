@@ -1,5 +1,6 @@
 #include "operator/cli/check/jurisdiction.h"
 
+#include <algorithm>
 #include <regex>
 #include <utility>
 
@@ -29,6 +30,20 @@ Error WithAdvice(Error error) {
         "; ask an admin for your region's file, and pass it with --region FILE: kubectl get "
         "sovereignregion,hostingprofile,storageclass,ingressclass -o yaml";
   return error;
+}
+
+std::vector<std::string> NamesOfRegion(const NamesByRegion& all, const api::SovereignRegion& region) {
+  const auto its = all.find(region.meta.key.name);
+  return its == all.end() ? std::vector<std::string>() : its->second;
+}
+
+// The namespace that the manifests are for may join any region if it does not exist yet. RP-529 must then not accept a
+// policy because it names only that one.
+void CountAsGovernedIfNew(const std::string& ns, ClusterView& cluster) {
+  const auto has_name = [&](const api::Namespace& one) { return one.meta.key.name == ns; };
+  if (!cluster.namespaces || std::ranges::any_of(*cluster.namespaces, has_name)) return;
+  for (auto& [region, namespaces] : cluster.governed)
+    if (!namespaces.empty()) namespaces.push_back(ns);
 }
 
 }  // namespace
@@ -68,14 +83,21 @@ Result<std::unique_ptr<Jurisdiction>> Jurisdiction::Of(const JurisdictionArgumen
   if (arguments.ns.empty()) made->default_namespace_ = cluster->default_namespace;
   const bool mutates = cluster->mutates, openshift = cluster->openshift;
   const int minor = MinorVersionOf(cluster->version).value_or(0);
+  CountAsGovernedIfNew(made->default_namespace_, *cluster);
   const QualifiedNodes nodes = std::move(cluster->nodes);
+  const NamesByRegion released = std::move(cluster->released), governed = std::move(cluster->governed);
   const auto make_evaluator = [&](const api::SovereignRegion& region) {
-    const auto its = nodes.find(region.meta.key.name);
     rules::PolicyContext context = ContextOf(region, made->places_, deps.context);
     context.rules.openshift = openshift;
     context.rules.other_regions = OthersHaveNodes(region, made->regions_, nodes);
-    return deps.make_evaluator(region, {mutates, its == nodes.end() ? std::vector<std::string>() : its->second,
-                                        std::move(context), made->defaults_, true, minor});
+    return deps.make_evaluator(region, {.mutates = mutates,
+                                        .nodes = NamesOfRegion(nodes, region),
+                                        .context = std::move(context),
+                                        .defaults = made->defaults_,
+                                        .pod_security = true,
+                                        .kube_minor = minor,
+                                        .released = NamesOfRegion(released, region),
+                                        .governed = NamesOfRegion(governed, region)});
   };
   auto choice = RegionChoice::Of(*std::move(cluster), deps.context, make_evaluator);
   if (!choice) return Fail(std::move(choice.error()));

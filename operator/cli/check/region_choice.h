@@ -20,6 +20,8 @@
 
 namespace rempart::cli {
 
+using NamesByRegion = std::map<std::string, std::vector<std::string>, std::less<>>;
+
 // What `check` needs of a cluster.
 struct ClusterView {
   std::vector<api::SovereignRegion> regions;
@@ -30,7 +32,8 @@ struct ClusterView {
   QualifiedNodes nodes{};
   std::vector<api::HostingProfile> profiles{};  // those that its regions name; none where they may not be read
   DefaultClasses defaults{};
-  std::string version{};  // of the API server, "v1.36.3"; "": unknown
+  std::string version{};                 // of the API server, "v1.36.3"; "": unknown
+  NamesByRegion released{}, governed{};  // see JudgeSettings
 };
 
 // Whether the region governs no namespace of that name, whatever labels it has. "" is none.

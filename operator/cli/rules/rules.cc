@@ -18,6 +18,7 @@
 #include "operator/rules/message.h"
 #include "operator/rules/pod_security.h"
 #include "operator/rules/rule.h"
+#include "src/base/json_members.h"
 #include "src/kube/label_selector.h"
 
 namespace rempart::cli {
@@ -127,7 +128,7 @@ class RegionJudge {
       : region_(region.meta.key.name),
         language_(region.rules.language),
         all_(rules::RulesOf(region, As(kOperator, settings.context.rules))),
-        parameters_(rules::ParametersOf(region, settings.nodes)),
+        parameters_(rules::ParametersOf(region, settings.nodes, settings.released, settings.governed)),
         selector_is_added_(settings.mutates && rules::MutationOf(Enforcing(region), settings.context).has_value()),
         namespaces_(std::move(namespaces)),
         defaults_(settings.defaults),
@@ -195,6 +196,16 @@ std::vector<RuleText> TextsOf(const std::vector<rules::Rule>& all, api::RegionRu
   return texts;
 }
 
+// PerimeterParameters store each list as a map from its names to true.
+std::vector<std::string> NamesInParameters(const Json& parameters, const char* list) {
+  std::vector<std::string> names;
+  const Json& entries = ValueAt(parameters, {"spec", list});
+  if (!entries.is_object()) return names;
+  for (const auto& [name, is_listed] : entries.items())
+    if (is_listed == true) names.push_back(name);
+  return names;
+}
+
 }  // namespace
 
 std::vector<RuleText> RuleTexts(const std::vector<api::SovereignRegion>& regions, const RegionPlaces& places) {
@@ -238,15 +249,15 @@ DefaultClasses DefaultsAmong(const std::vector<Json>& classes) {
   return defaults;
 }
 
-std::vector<std::string> NodesIn(const Json& parameters) {
-  std::vector<std::string> names;
-  const auto spec = parameters.is_object() ? parameters.find("spec") : parameters.end();
-  if (!parameters.is_object() || spec == parameters.end() || !spec->is_object()) return names;
-  const auto nodes = spec->find("nodes");
-  if (nodes == spec->end() || !nodes->is_object()) return names;
-  for (const auto& [name, qualifies] : nodes->items())
-    if (qualifies == true) names.push_back(name);
-  return names;
+std::vector<std::string> NodesIn(const Json& parameters) { return NamesInParameters(parameters, "nodes"); }
+
+std::vector<std::string> NamespacesIn(const Json& parameters) { return NamesInParameters(parameters, "namespaces"); }
+
+std::vector<std::string> ReleasedDigestsIn(const Json& parameters) {
+  std::vector<std::string> digests = NamesInParameters(parameters, "released");
+  const Json& restricted = ValueAt(parameters, {"spec", "restricted"});
+  std::erase_if(digests, [&](const std::string& digest) { return restricted.contains(digest); });
+  return digests;
 }
 
 Json ListPolicies(const std::vector<api::SovereignRegion>& regions, const QualifiedNodes& nodes,

@@ -19,6 +19,10 @@ namespace rempart::cli {
 
 // Those that a PerimeterParameters object names.
 std::vector<std::string> NodesIn(const Json& parameters);
+std::vector<std::string> NamespacesIn(const Json& parameters);
+// Skips a digest that is restricted to some waves, or was rolled back: RP-304 may deny it, and `check` cannot evaluate
+// that rule.
+std::vector<std::string> ReleasedDigestsIn(const Json& parameters);
 
 // Returns a region's namespaces, if they can be read.
 using GovernedNamespaces = std::function<std::optional<std::vector<std::string>>(const std::string& region)>;
@@ -46,8 +50,10 @@ struct JudgeSettings {
   std::vector<std::string> nodes{};  // those that qualify: a pod that names another is against RP-101
   rules::PolicyContext context{};    // whose own namespace is exempt, with the region's places where they are known
   DefaultClasses defaults{};
-  bool pod_security = false;  // judge by the region's level of Pod Security too, see rules/pod_security.h
-  int kube_minor = 0;         // 36 for Kubernetes 1.36; 0: unknown
+  bool pod_security = false;            // judge by the region's level of Pod Security too, see rules/pod_security.h
+  int kube_minor = 0;                   // 36 for Kubernetes 1.36; 0: unknown
+  std::vector<std::string> released{};  // digests that airlocks have released, for RP-303
+  std::vector<std::string> governed{};  // the region's namespaces, for RP-409 and RP-529; empty: unknown
 };
 
 // Judges manifests by a region's rules, as the API server would judge their creation, once the region enforces, by

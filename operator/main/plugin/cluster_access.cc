@@ -54,19 +54,6 @@ Result<Json> ReadParameters(kube::Api& api, const std::string& region) {
   return parameters;
 }
 
-// Adds the digests that airlocks have released to the region's own list. One that is restricted to some waves, or was
-// rolled back, is left out: RP-304 may deny it, and `check` cannot evaluate that rule.
-Status AddReleasedImages(kube::Api& api, api::SovereignRegion& region) {
-  auto& images = region.rules.images;
-  if (!images || !images->require_release) return {};
-  const auto parameters = ReadParameters(api, region.meta.key.name);
-  if (!parameters) return Fail(Error(parameters.error()));
-  const Json& restricted = ValueAt(*parameters, {"spec", "restricted"});
-  for (const auto& [digest, is_released] : ValueAt(*parameters, {"spec", "released"}).items())
-    if (is_released == true && !restricted.contains(digest)) images->released.push_back(digest);
-  return {};
-}
-
 Result<http::Headers> ImpersonationOf(const cli::GlobalFlags& flags) {
   http::Headers headers{{"Impersonate-User", flags.as_user}};
   if (!flags.as_uid.empty()) headers.emplace_back("Impersonate-Uid", flags.as_uid);
@@ -138,6 +125,19 @@ Result<cli::QualifiedNodes> ReadQualifiedNodes(kube::Api& api, const std::vector
   return nodes;
 }
 
+Status AddRegionParameters(kube::Api& api, cli::ClusterView& view) {
+  for (const api::SovereignRegion& region : view.regions) {
+    const std::string& name = region.meta.key.name;
+    const auto parameters = ReadParameters(api, name);
+    if (!parameters) return Fail(Error(parameters.error()));
+    if (parameters->is_null()) continue;
+    view.nodes.emplace(name, cli::NodesIn(*parameters));
+    view.released.emplace(name, cli::ReleasedDigestsIn(*parameters));
+    view.governed.emplace(name, cli::NamespacesIn(*parameters));
+  }
+  return {};
+}
+
 Result<cli::DefaultClasses> ReadDefaultClasses(kube::Api& api) {
   constexpr kube::Resource kStorage{"storage.k8s.io", "v1", "storageclasses", "StorageClass", false};
   constexpr kube::Resource kIngress{"networking.k8s.io", "v1", "ingressclasses", "IngressClass", false};
@@ -191,11 +191,7 @@ Result<cli::ClusterView> ViewCluster(Cluster& cluster) {
   const auto openshift = kube::IsServed(cluster.api(), rules::kSecurityContextConstraints, {});
   if (!openshift) return Fail(Error(openshift.error()));
   view.openshift = *openshift;
-  auto nodes = ReadQualifiedNodes(cluster.api(), view.regions);
-  if (!nodes) return Fail(std::move(nodes.error()));
-  view.nodes = *std::move(nodes);
-  for (api::SovereignRegion& region : view.regions)
-    if (auto added = AddReleasedImages(cluster.api(), region); !added) return Fail(std::move(added.error()));
+  if (auto added = AddRegionParameters(cluster.api(), view); !added) return Fail(std::move(added.error()));
   auto profiles = ProfilesAtHand(cluster.api(), view.regions);
   if (!profiles) return Fail(std::move(profiles.error()));
   view.profiles = *std::move(profiles);

@@ -58,6 +58,8 @@ Result<api::Node> GetNode(kube::Api& api, const std::string& name);
 
 // From the parameters that the operator keeps; without those of a region where they are not there, or not to be read.
 Result<cli::QualifiedNodes> ReadQualifiedNodes(kube::Api& api, const std::vector<api::SovereignRegion>& regions);
+// Fills in the nodes, released digests and governed namespaces of the view's regions, from the same parameters.
+Status AddRegionParameters(kube::Api& api, cli::ClusterView& view);
 // Those that the cluster takes by default; none where they may not be read.
 Result<cli::DefaultClasses> ReadDefaultClasses(kube::Api& api);
 // With the profiles that they name, for what is explained by a region's own values where there is one: none where that

@@ -118,6 +118,58 @@ TEST_F(CheckCommandRun, TellsTheJudgeOfTheNodesOfItsRegion) {
   EXPECT_THAT(described, ElementsAre("germany"));
 }
 
+// Checks a manifest against a region that governs acme, but not shop, and has released one digest.
+class CheckWithParameters : public CheckCommandRun {
+ protected:
+  std::string Output(const std::string& manifest, const std::string& ns) {
+    deps_.cluster = []() -> Result<ClusterView> {
+      ClusterView view;
+      api::SovereignRegion& france = view.regions.emplace_back();
+      france.meta.key.name = "france";
+      france.rules.images.emplace();
+      france.rules.images->require_release = true;
+      france.rules.network.emplace();
+      france.rules.network->egress.emplace();
+      view.namespaces = std::vector<api::Namespace>(2);
+      view.namespaces->front().meta.key.name = "acme";
+      view.namespaces->front().labels["rempart.dev/region"] = "france";
+      view.namespaces->back().meta.key.name = "shop";
+      view.released["france"].push_back("sha256:" + std::string(64, '1'));
+      view.governed["france"].emplace_back("acme");
+      return view;
+    };
+    deps_.make_judge = JudgeBy;
+    deps_.read_stdin = [manifest]() -> Result<std::string> { return manifest; };
+    arguments_.region_file.clear();
+    arguments_.ns = ns;
+    arguments_.format = "wide";
+    const CommandResult result = Check(arguments_, deps_);
+    EXPECT_NE(result.exit_code, 2) << result.output << result.error;
+    return result.output;
+  }
+};
+
+TEST_F(CheckWithParameters, AReleasedDigestPasses) {
+  const auto pod = [](char digit) {
+    return "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: {containers: [{name: a, image: 'web@sha256:" +
+           std::string(64, digit) + "'}]}\n";
+  };
+  EXPECT_THAT(Output(pod('1'), "acme"), ::testing::Not(HasSubstr("RP-303")));
+  EXPECT_THAT(Output(pod('2'), "acme"), HasSubstr("RP-303"));
+}
+
+TEST_F(CheckWithParameters, AClusterPolicyMayOpenEgressForOtherNamespaces) {
+  const auto policy_for = [](const std::string& ns) {
+    return "apiVersion: policy.networking.k8s.io/v1alpha1\nkind: AdminNetworkPolicy\nmetadata: {name: open}\nspec:\n"
+           "  egress: [{action: Allow, to: [{networks: ['0.0.0.0/0']}]}]\n"
+           "  subject: {namespaces: {matchLabels: {kubernetes.io/metadata.name: " +
+           ns + "}}}\n";
+  };
+  EXPECT_THAT(Output(policy_for("shop"), "acme"), ::testing::Not(HasSubstr("RP-529")));
+  EXPECT_THAT(Output(policy_for("acme"), "acme"), HasSubstr("RP-529"));
+  EXPECT_THAT(Output(policy_for("new"), "new"), HasSubstr("RP-529")) << "it may be created in the region";
+}
+
 api::SovereignRegion Region(const std::string& name) {
   api::SovereignRegion region;
   region.meta.key.name = name;

@@ -32,5 +32,22 @@ TEST(ReadQualifiedNodes, FromTheParametersThatThereAre) {
   EXPECT_FALSE(ReadQualifiedNodes(api, regions)) << "another answer a moment later is not to give another verdict";
 }
 
+TEST(AddRegionParameters, ReadsThemOnceForEachRegion) {
+  kube::test::FakeStore store;
+  kube::test::FakeApi api(store);
+  cli::ClusterView view;
+  view.regions.resize(2);
+  view.regions[0].meta.key.name = "france";
+  view.regions[1].meta.key.name = "germany";
+  store.Put(api::kPerimeterParameters.Path("", "france"), Json::parse(R"({"spec": {
+      "nodes": {"a": true}, "namespaces": {"acme": true},
+      "released": {"sha256:1": true, "sha256:2": true}, "restricted": {"sha256:2": "canary"}}})"));
+  ASSERT_TRUE(AddRegionParameters(api, view));
+  EXPECT_EQ(api.calls().size(), 2U);
+  EXPECT_THAT(view.nodes, ElementsAre(Pair("france", ElementsAre("a"))));
+  EXPECT_THAT(view.governed, ElementsAre(Pair("france", ElementsAre("acme"))));
+  EXPECT_THAT(view.released, ElementsAre(Pair("france", ElementsAre("sha256:1"))));
+}
+
 }  // namespace
 }  // namespace rempart::cluster_access_test

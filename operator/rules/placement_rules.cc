@@ -21,22 +21,30 @@ Bool OursAreIn(const Item& a, const Item& b, const std::vector<std::string>& but
   });
 }
 
+// Whether the topology labels name one of the region's locations, or one of its profile's if it lists none.
+Bool IsAtRegionLocation(const Item& labels, const api::SovereignRegion& region, const RuleContext& context) {
+  RuleContext::Places places;
+  for (const api::Location& location : region.locations) {
+    places.regions.push_back(location.region);
+    places.zones.insert(places.zones.end(), location.zones.begin(), location.zones.end());
+  }
+  if (region.locations.empty()) {
+    if (!context.places) return Truth(true);
+    places = *context.places;
+  }
+  return In(labels[api::kTopologyRegion].AsText(), Literal(places.regions)) &&
+         In(labels[api::kTopologyZone].AsText(), Literal(places.zones));
+}
+
 // Node autoscalers make nodes for pods that select the region once they are told of its labels, and write these on the
 // nodes that they made. Who is listed as saying where nodes are may do so on a node that is at a place of the region;
 // what else it takes to be in it, the operator looks at, and takes them off where it is not.
-Bool NamesItsRegion(const api::SovereignRegion& region) {
+Bool NamesItsRegion(const api::SovereignRegion& region, const RuleContext& context) {
   if (region.rules.access.node_identity.empty()) return Truth(false);
-  std::vector<std::string> places, zones;
-  for (const api::Location& location : region.locations) {
-    places.push_back(location.region);
-    zones.insert(zones.end(), location.zones.begin(), location.zones.end());
-  }
   const Item labels = Object()["metadata"]["labels"], before = OldObject()["metadata"]["labels"];
   const std::vector<std::string> both = {std::string(api::kNodeRegionLabel), std::string(api::kNodeCountryLabel)};
   const Text country = labels[api::kNodeCountryLabel].AsText();
-  const Bool at_its_place = places.empty() ? Truth(true)
-                                           : In(labels[api::kTopologyRegion].AsText(), Literal(places)) &&
-                                                 In(labels[api::kTopologyZone].AsText(), Literal(zones));
+  const Bool at_its_place = IsAtRegionLocation(labels, region, context);
   return Request()["operation"].AsText() == "UPDATE" && IsOneOf(region.rules.access.node_identity) &&
          labels[api::kNodeRegionLabel].AsText() == std::string_view(region.meta.key.name) &&
          (country == std::string_view(region.country) || country == before[api::kNodeCountryLabel].AsText()) &&
@@ -131,7 +139,7 @@ void AddNodeRules(const api::SovereignRegion& region, const RuleContext& context
        .gate = Gate::kNodes,
        .holds = IsUser(context.operator_user) || !concerns ||
                 (is_update && OursAreIn(Object(), OldObject()) && OursAreIn(OldObject(), Object())) ||
-                NamesItsRegion(region),
+                NamesItsRegion(region, context),
        .wrong = {fmt::format("only Rempart may set labels under {}", kNodePrefix),
                  fmt::format("seul Rempart peut définir les étiquettes {}", kNodePrefix)},
        .fix = {"do not change them: a node qualifies by its location, see kubectl rempart explain node",

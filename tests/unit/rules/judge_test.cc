@@ -709,6 +709,30 @@ TEST(Requests, WhoMayDoWhat) {
   EXPECT_EQ(Found({Gate::kPods, &changed, &pod, &request}), "RP-704");
 }
 
+TEST(Requests, WithOnlyAProfileNodeIdentityLabelsNodesAtItsLocations) {
+  auto region = test::Region();
+  region.locations.clear();
+  region.profile = "scaleway";
+  RuleContext context = test::Context().rules;
+  const auto is_denied = [&](const char* location, const char* zone) {
+    Json before;
+    before["metadata"]["labels"]["topology.kubernetes.io/region"] = location;
+    before["metadata"]["labels"]["topology.kubernetes.io/zone"] = zone;
+    Json after = before;
+    after["metadata"]["labels"]["rempart.node-restriction.kubernetes.io/region"] = "france";
+    const Json request = test::RequestBy("cloud", {}, "UPDATE");
+    return !Judge(RulesOf(region, context), region.rules.language, ParametersOf(region, {}),
+                  {Gate::kNodes, &after, &before, &request})
+                .empty();
+  };
+  context.places = RuleContext::Places{.regions = {"fr-par"}, .zones = {"fr-par-1"}};
+  EXPECT_FALSE(is_denied("fr-par", "fr-par-1"));
+  EXPECT_TRUE(is_denied("fr-par", "fr-par-9"));
+  EXPECT_TRUE(is_denied("nl-ams", "nl-ams-1"));
+  context.places = RuleContext::Places();
+  EXPECT_TRUE(is_denied("fr-par", "fr-par-1")) << "without its profile, no node qualifies";
+}
+
 TEST(Requests, TheExecEntryNobodyMatchesNoOne) {
   const auto denied = [](const std::vector<std::string>& allowed, const std::string& user) {
     auto region = test::Region();

@@ -59,8 +59,12 @@ Result<std::string> AuthorityYaml(const std::string& name, const crypto::PublicK
   authority["name"] = name;
   authority["publicKey"] = key.ToPem();
   all["authorities"].push_back(std::move(authority));
-  return fmt::format("# {}, key id {}; in an Airlock it goes below spec.approvals.approvers\n{}\n",
-                     ToString(key.kind()), key.id(), manifest::YamlBlock(all));
+  // The scanner's CronJob signs only with ECDSA.
+  const bool suits_scanner = key.kind() == KeyKind::kEcdsaP256 || key.kind() == KeyKind::kEcdsaP384;
+  return fmt::format("# {}, key id {}; in an Airlock, an approver's key goes below spec.approvals.approvers\n{}{}\n",
+                     ToString(key.kind()), key.id(),
+                     suits_scanner ? "# and a scanner's key below spec.evidence.vulnerabilities.signers\n" : "",
+                     manifest::YamlBlock(all));
 }
 
 Result<crypto::DsseEnvelope> SignAnew(const api::Node& node, const Stated& stated, const crypto::PrivateKey& key,

@@ -88,6 +88,16 @@ TEST_F(KeygenTest, TheTwoHalvesBelongTogetherAndOnlyThePublicOneIsPrinted) {
   }
 }
 
+TEST_F(KeygenTest, SaysWhereAScannersKeyGoesIfTheScannerCanUseIt) {
+  arguments.out = "-";
+  arguments.kind = "ecdsa-p256";
+  EXPECT_THAT(Run().error, HasSubstr("a scanner's key below spec.evidence.vulnerabilities.signers"));
+  arguments.kind = "ed25519";
+  const std::string printed = Run().error;
+  EXPECT_THAT(printed, HasSubstr("an approver's key goes below spec.approvals.approvers"));
+  EXPECT_THAT(printed, Not(HasSubstr("scanner")));
+}
+
 TEST_F(KeygenTest, AFileThatIsThereStays) {
   dir.Write("key.pem", "mine");
   const CommandResult refused = Run();

@@ -130,13 +130,15 @@ CommandResult EnforceIdentity(const IdentityArguments& arguments, const Identity
   const Json patch = {{"spec", {{"access", {{"identity", {{"enforcement", "Enforce"}}}}}}}};
   const auto conflict = FindGitConflict(read.object, patch);
   if (conflict && conflict->syncs) return refuse(conflict->message);
-  if (arguments.dry_run)
-    return {result.output + "Would set spec.access.identity.enforcement to Enforce.\n", result.error};
-  if (const Status set = SetEnforce(api, read.region.meta, "/spec/access/identity/enforcement"); !set)
-    return Unusable(set.error().message);
+  if (arguments.dry_run) {
+    result.output += "Would set spec.access.identity.enforcement to Enforce.\n";
+  } else {
+    if (const Status set = SetEnforce(api, read.region.meta, "/spec/access/identity/enforcement"); !set)
+      return Unusable(set.error().message);
+    result.output +=
+        "Set spec.access.identity.enforcement to Enforce. It takes effect once the operator has reconciled it.\n";
+  }
   result.exit_code = 0;
-  result.output +=
-      "Set spec.access.identity.enforcement to Enforce. It takes effect once the operator has reconciled it.\n";
   ReportGitConflict(conflict, result);
   return result;
 }

@@ -194,6 +194,10 @@ TEST(RegionRules, RefusesWhatTheSchemaWould) {
        "spec.keys.providers: applies only to the stores in allowedStores"},
       {{{"access", {{"admins", {"region-admins"}}}}}, "spec.access.admins[0]: "},
       {{{"access", {{"exec", {"group:"}}}}}, "spec.access.exec[0]: "},
+      {{{"access", {{"admins", {"group:acme:"}}}}}, "spec.access.admins[0]: "},
+      {{{"access", {{"exec", {"group:acme:"}}}}}, "spec.access.exec[0]: "},
+      {{{"access", {{"nodeIdentity", {"user:acme:"}}}}}, "spec.access.nodeIdentity[0]: "},
+      {{{"access", {{"nodeProxy", {"user:acme:"}}}}}, "spec.access.nodeProxy[0]: "},
   };
   for (const auto& [rules, field] : rows)
     EXPECT_TRUE(Invalid(rules).starts_with(field)) << rules << ": " << Invalid(rules);

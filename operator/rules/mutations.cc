@@ -1,7 +1,9 @@
 // A region's MutatingAdmissionPolicies. Declared in policies.h.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "operator/api/gate_object.h"
 #include "operator/api/node_marks.h"
@@ -25,47 +27,46 @@ Policy Mutation(const api::SovereignRegion& region, const std::string& name, std
                                         {"resources", Json::array({resource})}}})}}},
       {"mutations", Json::array({{{"patchType", "JSONPatch"}, {"jsonPatch", {{"expression", expression}}}}})}};
   binding_spec["policyName"] = name;
-  const auto object = [&](const kube::Resource& of, const Json& spec) {
-    return Json{{"apiVersion", of.ApiVersion()},
-                {"kind", of.kind},
-                {"metadata", RegionObjectMetadata(name, region)},
-                {"spec", spec}};
-  };
-  return {name, object(api::kMutatingPolicies, policy), object(api::kMutatingPolicyBindings, binding_spec)};
+  return {name, RegionObjectWithSpec(api::kMutatingPolicies, name, region, policy),
+          RegionObjectWithSpec(api::kMutatingPolicyBindings, name, region, std::move(binding_spec))};
 }
 
 // Whether the request is of somebody whom the list names: CEL.
 std::string CelIsOneOf(const std::vector<std::string>& people) {
   constexpr std::string_view kGroup = "group:", kUser = "user:";
-  std::string groups, users;
+  std::vector<std::string> groups, users;
   for (const std::string_view one : people) {
     const bool group = one.starts_with(kGroup);
-    std::string& list = group ? groups : users;
-    list += (list.empty() ? "" : ", ") + CelText(one.substr(group ? kGroup.size() : kUser.size()));
+    (group ? groups : users).push_back(CelText(one.substr(group ? kGroup.size() : kUser.size())));
   }
   return fmt::format(
       "(request.userInfo.username in [{}] || "
       "(has(request.userInfo.groups) && request.userInfo.groups.exists(group, group in [{}])))",
-      users, groups);
+      fmt::join(users, ", "), fmt::join(groups, ", "));
+}
+
+// Returns CEL for a patch that adds the region's label to the node selector at `field`, like "spec.nodeSelector". A
+// slash in the label's key is ~1 in a JSON pointer (RFC 6901), which jsonpatch.escapeKey writes.
+std::string CelAddSelector(const api::SovereignRegion& region, std::string_view field) {
+  std::string pointer(field);
+  std::ranges::replace(pointer, '.', '/');
+  return fmt::format(
+      "!has(object.{2}) ? [JSONPatch{{op: \"add\", path: \"/{3}\", value: {{{0}: {1}}}}}] : "
+      "{0} in object.{2} ? [] : "
+      "[JSONPatch{{op: \"add\", path: \"/{3}/\" + jsonpatch.escapeKey({0}), value: {1}}}]",
+      CelText(api::kNodeRegionLabel), CelText(region.meta.key.name), field, pointer);
 }
 
 }  // namespace
 
 std::optional<Policy> MutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
-  if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || !NeedsSelector(region, context.rules))
-    return std::nullopt;
+  if (!EnforcesSelector(region, context)) return std::nullopt;
   const std::string name = api::GateObjectName(region.meta.key.name, "placement");
-  const std::string label = CelText(api::kNodeRegionLabel), value = CelText(region.meta.key.name);
   // Not the mirror of a static pod: it runs as its file says. One expression, since a match condition
-  // costs another conversion of the object, and spares none where it is true (docs/architecture.md). A label whose key
-  // has a slash is ~1 in a JSON pointer (RFC 6901), which jsonpatch.escapeKey writes.
-  const std::string expression = fmt::format(
-      "has(object.metadata.annotations) && \"kubernetes.io/config.mirror\" in object.metadata.annotations ? [] : "
-      "!has(object.spec.nodeSelector) ? "
-      "[JSONPatch{{op: \"add\", path: \"/spec/nodeSelector\", value: {{{0}: {1}}}}}] : "
-      "{0} in object.spec.nodeSelector ? [] : "
-      "[JSONPatch{{op: \"add\", path: \"/spec/nodeSelector/\" + jsonpatch.escapeKey({0}), value: {1}}}]",
-      label, value);
+  // costs another conversion of the object, and spares none where it is true (docs/architecture.md).
+  const std::string expression =
+      "has(object.metadata.annotations) && \"kubernetes.io/config.mirror\" in object.metadata.annotations ? [] : " +
+      CelAddSelector(region, "spec.nodeSelector");
   Policy policy =
       Mutation(region, name, "pods", {"CREATE"}, expression,
                {{"matchResources",
@@ -75,17 +76,11 @@ std::optional<Policy> MutationOf(const api::SovereignRegion& region, const Polic
 }
 
 std::optional<Policy> DaemonSetMutationOf(const api::SovereignRegion& region, const PolicyContext& context) {
-  if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || !NeedsSelector(region, context.rules))
-    return std::nullopt;
-  const std::string label = CelText(api::kNodeRegionLabel), value = CelText(region.meta.key.name);
+  if (!EnforcesSelector(region, context)) return std::nullopt;
   // An update that leaves the template alone begins no rollout of its own.
-  const std::string expression = fmt::format(
-      "request.operation == \"UPDATE\" && object.spec.template == oldObject.spec.template ? [] : "
-      "!has(object.spec.template.spec.nodeSelector) ? "
-      "[JSONPatch{{op: \"add\", path: \"/spec/template/spec/nodeSelector\", value: {{{0}: {1}}}}}] : "
-      "{0} in object.spec.template.spec.nodeSelector ? [] : "
-      "[JSONPatch{{op: \"add\", path: \"/spec/template/spec/nodeSelector/\" + jsonpatch.escapeKey({0}), value: {1}}}]",
-      label, value);
+  const std::string expression =
+      "request.operation == \"UPDATE\" && object.spec.template == oldObject.spec.template ? [] : " +
+      CelAddSelector(region, "spec.template.spec.nodeSelector");
   return Mutation(region, api::GateObjectName(region.meta.key.name, "daemonsets"), "daemonsets", {"CREATE", "UPDATE"},
                   expression,
                   {{"matchResources",

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -25,7 +24,7 @@ Policy TokenExpiryPolicyOf(const Rule& rule, const api::SovereignRegion& region,
                               .scope = GateRequests::Scope::kCluster,
                               .free = Truth(false),
                               .resources = {{"", "v1", {"serviceaccounts/token"}}},
-                              .always_denies = true};
+                              .mode = GateRequests::Mode::kAlwaysEnforce};
   Policy policy = PolicyOf(requests, {&rule}, region, context);
   for (Json* object : {&policy.policy, &policy.binding}) (*object)["metadata"].erase("annotations");
   return policy;
@@ -45,22 +44,15 @@ Policy VolumePolicyOf(const std::vector<const Rule*>& rules, const api::Sovereig
   return policy;
 }
 
-// The identity rules have a mode of their own. The second policy keeps a weak login from deleting a namespace, or from
-// taking it out of the region first.
-std::vector<Policy> IdentityPoliciesOf(const std::vector<const Rule*>& rules, api::SovereignRegion region,
-                                       const PolicyContext& context) {
-  if (const auto& identity = region.rules.access.identity) region.rules.enforcement = identity->enforcement;
-  std::vector<Policy> policies = {PolicyOf(RequestsOf(Gate::kIdentity), rules, region, context)};
-  // A namespace selector matches every cluster-scoped object, and the region itself must stay editable.
-  policies.front().policy["spec"]["matchConstraints"]["resourceRules"][0]["scope"] = "Namespaced";
-  const GateRequests namespaces{.name = "identitynamespaces",
-                                .operations = {"CREATE", "UPDATE", "DELETE"},
-                                .scope = GateRequests::Scope::kNamespaceObjects,
-                                .free = Truth(false),
-                                .resources = {{"", "v1", {"namespaces", "namespaces/status", "namespaces/finalize"}}}};
-  if (const auto login = std::ranges::find(rules, std::string_view(kLoginRule), &Rule::id); login != rules.end())
-    policies.push_back(PolicyOf(namespaces, {*login}, region, context));
-  return policies;
+// Keeps a weak login from deleting a namespace, or from removing it from the region first.
+Policy NamespaceLoginPolicyOf(const Rule& rule, const api::SovereignRegion& region, const PolicyContext& context) {
+  const GateRequests requests{.name = "identitynamespaces",
+                              .operations = {"CREATE", "UPDATE", "DELETE"},
+                              .scope = GateRequests::Scope::kNamespaceObjects,
+                              .free = Truth(false),
+                              .resources = {{"", "v1", {"namespaces", "namespaces/status", "namespaces/finalize"}}},
+                              .mode = GateRequests::Mode::kOfIdentity};
+  return PolicyOf(requests, {&rule}, region, context);
 }
 
 }  // namespace
@@ -103,12 +95,12 @@ std::vector<Policy> PoliciesOf(const std::vector<Rule>& rules, const api::Sovere
     for (const Rule& rule : rules)
       if (rule.gate == static_cast<Gate>(k) && !rule.audit_only) here.push_back(&rule);
     if (here.empty()) continue;
-    if (static_cast<Gate>(k) == Gate::kIdentity)
-      std::ranges::move(IdentityPoliciesOf(here, region, context), std::back_inserter(policies));
-    else if (static_cast<Gate>(k) == Gate::kVolumes)
+    if (static_cast<Gate>(k) == Gate::kVolumes)
       policies.push_back(VolumePolicyOf(here, region, context));
     else
       policies.push_back(PolicyOf(RequestsOf(static_cast<Gate>(k)), here, region, context));
+    if (const auto login = std::ranges::find(here, std::string_view(kLoginRule), &Rule::id); login != here.end())
+      policies.push_back(NamespaceLoginPolicyOf(**login, region, context));
     if (const auto expiry = std::ranges::find(here, std::string_view(kTokenExpiryRule), &Rule::id);
         expiry != here.end())
       policies.push_back(TokenExpiryPolicyOf(**expiry, region, context));
@@ -130,7 +122,7 @@ std::vector<Policy> CordonPoliciesOf(const api::SovereignRegion& region, const P
     if (rule.id != "RP-101" && rule.id != "RP-102") continue;
     GateRequests requests = RequestsOf(rule.gate);
     requests.operations = {"CREATE"};
-    requests.always_denies = true;
+    requests.mode = GateRequests::Mode::kAlwaysEnforce;
     for (std::size_t i = 0; i < batches.size(); ++i) {
       const std::string name = fmt::format("cordoned{}-{}", RequestsOf(rule.gate).name, i + 1);
       requests.name = name;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "operator/api/gate_object.h"
 #include "operator/rules/cel.h"
@@ -18,6 +19,9 @@ Json ResourceRules(const GateRequests& requests) {
                      {"apiVersions", Json::array({version})},
                      {"operations", requests.operations},
                      {"resources", resources}});
+  // A namespace selector matches every cluster-scoped object, and the region itself must stay editable.
+  if (requests.scope == GateRequests::Scope::kAllInNamespaces)
+    for (Json& rule : rules) rule["scope"] = "Namespaced";
   return rules;
 }
 
@@ -25,6 +29,7 @@ Json MatchResources(const GateRequests& requests, const api::SovereignRegion& re
   using Scope = GateRequests::Scope;
   switch (requests.scope) {
     case Scope::kNamespaces:
+    case Scope::kAllInNamespaces:
       return {{"namespaceSelector", NamespaceSelectorOf(region, context)}};
     case Scope::kNamespaceObjects:  // as it was or as it is to be
       return {{"objectSelector", NamespaceSelectorOf(region, context)}};
@@ -32,6 +37,13 @@ Json MatchResources(const GateRequests& requests, const api::SovereignRegion& re
       break;
   }
   return nullptr;
+}
+
+api::RegionRules::Enforcement EnforcementOfGate(const GateRequests& requests, const api::RegionRules& rules) {
+  if (requests.mode == GateRequests::Mode::kAlwaysEnforce) return api::RegionRules::Enforcement::kEnforce;
+  if (requests.mode == GateRequests::Mode::kOfIdentity && rules.access.identity)
+    return rules.access.identity->enforcement;
+  return rules.enforcement;
 }
 
 Json Actions(api::RegionRules::Enforcement enforcement) {
@@ -55,6 +67,14 @@ Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& r
   return metadata;
 }
 
+Json RegionObjectWithSpec(const kube::Resource& resource, const std::string& name, const api::SovereignRegion& region,
+                          Json spec) {
+  return {{"apiVersion", resource.ApiVersion()},
+          {"kind", resource.kind},
+          {"metadata", RegionObjectMetadata(name, region)},
+          {"spec", std::move(spec)}};
+}
+
 Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
                 const PolicyContext& context) {
   const std::string name = api::GateObjectName(region.meta.key.name, requests.name);
@@ -63,11 +83,14 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
   // A cluster that is only looked at, or warned, must not come to harm by the gate: what is amiss with the policy
   // itself (parameters that are missing, their definition gone) would otherwise be refused in every mode.
   using Enforcement = api::RegionRules::Enforcement;
-  const Enforcement mode = requests.always_denies ? Enforcement::kEnforce : region.rules.enforcement;
+  const Enforcement mode = EnforcementOfGate(requests, region.rules);
   const bool enforces = mode == Enforcement::kEnforce;
   Json spec = {{"failurePolicy", enforces ? "Fail" : "Ignore"},
                {"matchConstraints", {{"resourceRules", ResourceRules(requests)}}}};
-  spec.update(ValidationsOf(rules, requests.free, region));
+  // ValidationsOf limits the length of a message by the region's mode.
+  std::optional<api::SovereignRegion> in_own_mode;
+  if (requests.mode == GateRequests::Mode::kOfIdentity) in_own_mode.emplace(region).rules.enforcement = mode;
+  spec.update(ValidationsOf(rules, requests.free, in_own_mode ? *in_own_mode : region));
   Json binding = {{"policyName", name}, {"validationActions", Actions(mode)}};
   if (Json match = MatchResources(requests, region, context); !match.is_null()) binding["matchResources"] = match;
   if (with_parameters) {
@@ -82,14 +105,8 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
 }
 
 Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& region, Json spec, Json binding) {
-  const auto object = [&](const kube::Resource& resource, Json of) {
-    return Json{{"apiVersion", resource.ApiVersion()},
-                {"kind", resource.kind},
-                {"metadata", RegionObjectMetadata(name, region)},
-                {"spec", std::move(of)}};
-  };
-  return {name, object(api::kAdmissionPolicies, std::move(spec)),
-          object(api::kAdmissionPolicyBindings, std::move(binding))};
+  return {name, RegionObjectWithSpec(api::kAdmissionPolicies, name, region, std::move(spec)),
+          RegionObjectWithSpec(api::kAdmissionPolicyBindings, name, region, std::move(binding))};
 }
 
 Policy InlinedPolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules,
@@ -102,6 +119,10 @@ Policy InlinedPolicyOf(const GateRequests& requests, const std::vector<const Rul
     pointers.push_back(&inlined.back());
   }
   return PolicyOf(requests, pointers, region, context);
+}
+
+bool EnforcesSelector(const api::SovereignRegion& region, const PolicyContext& context) {
+  return region.rules.enforcement == api::RegionRules::Enforcement::kEnforce && NeedsSelector(region, context.rules);
 }
 
 Json OfNoWorkload() {

@@ -12,6 +12,10 @@ namespace rempart::rules {
 // Returns the metadata of an object that the operator manages for the region.
 Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& region);
 
+// Returns such an object with this spec.
+Json RegionObjectWithSpec(const kube::Resource& resource, const std::string& name, const api::SovereignRegion& region,
+                          Json spec);
+
 // Returns a ValidatingAdmissionPolicy and its binding with these specs.
 Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& region, Json spec, Json binding);
 
@@ -22,6 +26,9 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
 // Like PolicyOf, with the values of `parameters` written into the policy where they fit.
 Policy InlinedPolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules,
                        const api::SovereignRegion& region, const PolicyContext& context, const Json& parameters);
+
+// Whether the region denies pods that lack its node selector.
+bool EnforcesSelector(const api::SovereignRegion& region, const PolicyContext& context);
 
 // Returns an object selector that leaves out what belongs to a TenantWorkload.
 Json OfNoWorkload();

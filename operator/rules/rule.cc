@@ -43,6 +43,7 @@ std::string Subject::ToString() const {
 }
 
 const GateRequests& RequestsOf(Gate gate) {
+  using Mode = GateRequests::Mode;
   using Scope = GateRequests::Scope;
   const auto creates = [](auto... more) { return std::vector<std::string_view>{"CREATE", "UPDATE", more...}; };
   // What does not touch the spec (labels, finalizers of a pod that was there before the rules) is let through: a rule
@@ -107,10 +108,15 @@ const GateRequests& RequestsOf(Gate gate) {
        Scope::kNamespaces,
        never,
        {{"", "v1", {"serviceaccounts", "serviceaccounts/token", "secrets"}}},
-       true},
-      {"supportpods", {"CREATE"}, Scope::kNamespaces, never, {{"", "v1", {"pods"}}}, true},
+       Mode::kAlwaysEnforce},
+      {"supportpods", {"CREATE"}, Scope::kNamespaces, never, {{"", "v1", {"pods"}}}, Mode::kAlwaysEnforce},
       {"nodeproxy", {"CONNECT"}, Scope::kCluster, never, {{"", "v1", {"nodes/proxy"}}}},
-      {"identity", creates("DELETE", "CONNECT"), Scope::kNamespaces, never, {{"*", "*", {"*/*"}}}},
+      {"identity",
+       creates("DELETE", "CONNECT"),
+       Scope::kAllInNamespaces,
+       never,
+       {{"*", "*", {"*/*"}}},
+       Mode::kOfIdentity},
   }});
   return all[static_cast<std::size_t>(gate)];
 }

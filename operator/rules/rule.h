@@ -71,7 +71,12 @@ struct GateRequests {
   std::string_view name;  // of the policy: "<region>.<name>.rempart.dev"
   std::vector<std::string_view> operations;
   // What a region's namespaces are is told by their labels.
-  enum class Scope : std::uint8_t { kNamespaces, kNamespaceObjects, kCluster } scope;
+  enum class Scope : std::uint8_t {
+    kNamespaces,
+    kAllInNamespaces,  // every resource that is namespaced
+    kNamespaceObjects,
+    kCluster
+  } scope;
   // A request of which nothing is asked.
   Bool free;
   struct Resources {
@@ -80,7 +85,8 @@ struct GateRequests {
     std::vector<std::string> resources;
   };
   std::vector<Resources> resources{};  // see kinds.h
-  bool always_denies = false;          // in every enforcement mode
+  // Whether it follows spec.enforcement or spec.access.identity.enforcement, or denies in every mode.
+  enum class Mode : std::uint8_t { kOfRegion, kOfIdentity, kAlwaysEnforce } mode = Mode::kOfRegion;
 };
 const GateRequests& RequestsOf(Gate gate);
 

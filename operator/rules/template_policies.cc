@@ -164,8 +164,7 @@ std::vector<Policy> ReleasePoliciesOf(const api::SovereignRegion& region, const 
 }
 
 std::optional<Policy> DaemonSetPolicyOf(const api::SovereignRegion& region, const PolicyContext& context) {
-  if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || !NeedsSelector(region, context.rules))
-    return std::nullopt;
+  if (!EnforcesSelector(region, context)) return std::nullopt;
   std::vector<Rule> rules = RulesOf(region, context.rules);
   std::erase_if(rules, [](const Rule& rule) { return rule.id != kSelectorRule; });
   return TemplatePolicyOf({"daemonsets", {"spec", "template"}, {{"apps", "v1", {"daemonsets"}}}}, std::move(rules),

@@ -55,9 +55,13 @@ const rules::Rule* Find(const std::vector<rules::Rule>& all, std::string_view id
   return found == all.end() ? nullptr : &*found;
 }
 
+bool CoversAllResources(const rules::Rule& rule) {
+  return rules::RequestsOf(rule.gate).scope == rules::GateRequests::Scope::kAllInNamespaces;
+}
+
 // "pods, deployments.apps/status", as kubectl has them.
 std::string ResourcesOf(const rules::Rule& rule) {
-  if (rule.gate == rules::Gate::kIdentity) return "all resources in the region's namespaces";
+  if (CoversAllResources(rule)) return "all resources in the region's namespaces";
   std::string resources;
   for (const auto& [group, version, names] : rules::RequestsOf(rule.gate).resources)
     for (const std::string_view name : names) {
@@ -70,7 +74,7 @@ std::string ResourcesOf(const rules::Rule& rule) {
 
 // Returns a short form: "networkpolicies and others".
 std::string FirstResourceOf(const rules::Rule& rule) {
-  if (rule.gate == rules::Gate::kIdentity) return "all resources";
+  if (CoversAllResources(rule)) return "all resources";
   const auto& resources = rules::RequestsOf(rule.gate).resources;
   if (resources.empty() || resources.front().resources.empty()) return "";
   const std::string& first = resources.front().resources.front();

@@ -31,7 +31,7 @@ rules::Probe AsDeployment(rules::Probe probe) {
 std::vector<rules::Probe> ModeProbes(const api::SovereignRegion& region, std::vector<rules::Probe> probes) {
   if (region.rules.enforcement == api::RegionRules::Enforcement::kAudit && region.meta.generation == 1) return {};
   std::erase_if(probes, [](const rules::Probe& probe) {
-    return probe.rule.empty() || rules::RequestsOf(probe.gate).always_denies || probe.gate == rules::Gate::kIdentity;
+    return probe.rule.empty() || rules::RequestsOf(probe.gate).mode != rules::GateRequests::Mode::kOfRegion;
   });
   if (const auto pod = std::ranges::find(probes, kNodeNameRule, &rules::Probe::rule); pod != probes.end())
     probes.push_back(AsDeployment(*pod));

@@ -44,6 +44,19 @@ TEST(Policies, MissingParametersDenyNoPodOrVolumeOutsideTheRegion) {
   }
 }
 
+TEST(Policies, ThoseOfIdentityHaveTheirOwnModeAndSkipClusterScopedObjects) {
+  auto region = test::Region();
+  region.rules.access.identity = {.issuers = {{"customers", "acme:"}}};
+  region.rules.access.identity->enforcement = api::RegionRules::Enforcement::kAudit;
+  for (const char* name : {"identity", "identitynamespaces"}) {
+    const Policy policy = Named(name, region);
+    EXPECT_EQ(policy.binding["spec"]["validationActions"], Json::array({"Audit"})) << name;
+  }
+  const Policy writes = Named("identity", region);
+  EXPECT_EQ(writes.policy["spec"]["matchConstraints"]["resourceRules"][0].value("scope", ""), "Namespaced");
+  EXPECT_TRUE(writes.binding["spec"]["matchResources"].contains("namespaceSelector"));
+}
+
 TEST(Policies, OneAGateWithAllItsRules) {
   std::vector<std::string> names;
   PolicyContext context = test::Context();

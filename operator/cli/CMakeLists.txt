@@ -4,7 +4,7 @@ rempart_library(rempart_cli_program operator/cli/program rempart_cli_common remp
 rempart_library(rempart_cli_manifests operator/cli/manifests rempart_cli_common rempart_rules)
 rempart_library(rempart_cli_rules operator/cli/rules rempart_cli_manifests rempart_crds rempart_perimeter_qualification CLI11::CLI11)
 rempart_library(rempart_cli_check operator/cli/check rempart_cli_rules CLI11::CLI11)
-rempart_library(rempart_cli_fix operator/cli/fix rempart_cli_check CLI11::CLI11)
+rempart_library(rempart_cli_fix operator/cli/fix rempart_cli_check rempart_oci CLI11::CLI11)
 rempart_library(rempart_cli_images operator/cli/images rempart_cli_fix rempart_oci CLI11::CLI11)
 rempart_library(rempart_cli_init operator/cli/init rempart_cli_fix CLI11::CLI11)
 rempart_library(rempart_cli_nodes operator/cli/nodes rempart_cli_common rempart_crds rempart_perimeter_qualification CLI11::CLI11)

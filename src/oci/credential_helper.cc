@@ -4,15 +4,14 @@
 
 #include "src/base/json.h"
 #include "src/base/json_members.h"
+#include "src/oci/docker_hub.h"
 
 namespace rempart::oci {
 
 std::optional<CredentialHelper> FindCredentialHelper(std::string_view config, const std::string& host) {
   const auto json = ParseJson(config);
   if (!json) return std::nullopt;
-  // Docker stores the Hub's login under its first address.
-  const bool hub = host == "docker.io" || host == "index.docker.io" || host == "registry-1.docker.io";
-  const std::string server = hub ? "https://index.docker.io/v1/" : host;
+  const std::string server = IsDockerHub(host) ? kDockerHubLoginServer : host;
   const Json& own = ValueAt(*json, {"credHelpers", server.c_str()});
   const std::string name = own.is_string() ? own.get<std::string>() : MemberText(*json, "credsStore");
   if (name.empty() || name.contains('/')) return std::nullopt;

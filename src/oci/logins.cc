@@ -15,6 +15,7 @@
 #include "src/base/read_file.h"
 #include "src/crypto/base64.h"
 #include "src/http/header_text.h"
+#include "src/oci/docker_hub.h"
 
 namespace rempart::oci {
 namespace {
@@ -55,10 +56,6 @@ bool MatchesHost(std::string pattern, std::string host) {
   std::ranges::replace(pattern, '.', '/');
   std::ranges::replace(host, '.', '/');
   return fnmatch(pattern.c_str(), host.c_str(), FNM_PATHNAME) == 0;
-}
-
-bool IsDockerHub(std::string_view host) {
-  return host == "docker.io" || host == "index.docker.io" || host == "registry-1.docker.io";
 }
 
 // By key, in descending order: a longer path comes before its prefix, and a name before a wildcard.

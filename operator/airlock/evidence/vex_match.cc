@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/airlock/evidence/purl.h"
+#include "src/oci/docker_hub.h"
 
 namespace rempart::evidence {
 namespace {
@@ -26,8 +27,9 @@ VexMatch OtherQualifier(const std::string& key, const std::string& value, const 
 std::string CanonicalLocation(std::string_view location) {
   for (const std::string_view prefix : {"https://", "http://"})
     if (location.starts_with(prefix)) location.remove_prefix(prefix.size());
-  for (const std::string_view alias : {"index.docker.io/", "registry-1.docker.io/"})
-    if (location.starts_with(alias)) return "docker.io/" + std::string(location.substr(alias.size()));
+  if (const std::size_t slash = location.find('/');
+      slash != std::string_view::npos && oci::IsDockerHub(location.substr(0, slash)))
+    return fmt::format("{}{}", oci::kDockerHub, location.substr(slash));
   return std::string(location);
 }
 

@@ -3,16 +3,16 @@
 #include <re2/re2.h>
 
 #include <algorithm>
-#include <cctype>
 #include <ranges>
 
 #include "operator/cli/fix/placeholder.h"
 #include "src/base/printable.h"
+#include "src/base/text.h"
+#include "src/oci/docker_hub.h"
 
 namespace rempart::cli {
 namespace {
 
-constexpr std::string_view kHub = "docker.io";
 constexpr std::size_t kMaxReference = 512;
 
 // A registry, with a path or without.
@@ -27,8 +27,8 @@ Status AddMirror(std::string_view typed, Mirrors& mirrors) {
   const std::string host = from.substr(0, from.find('/'));
   // As in manifests, "bitnami" and "nginx" are on Docker Hub.
   if (!from.empty() && host.find_first_of(".:") == std::string::npos && host != "localhost") {
-    if (from == host) mirrors.emplace_back(std::string(kHub) + "/library/" + from, to);
-    from.insert(0, std::string(kHub) + "/");
+    if (from == host) mirrors.emplace_back(std::string(oci::kDockerHub) + "/library/" + from, to);
+    from.insert(0, std::string(oci::kDockerHub) + "/");
   }
   if (!IsRepositoryPrefix(from) || !IsRepositoryPrefix(to))
     return Fail(Error::Invalid("--mirror " + Printable(typed, kMaxReference) +
@@ -52,15 +52,15 @@ ImageName ParseImage(std::string_view image) {
   const std::string_view first = slash == image.npos ? std::string_view() : image.substr(0, slash);
   const bool has_registry = first.find_first_of(".:") != first.npos || first == "localhost" ||
                             std::ranges::any_of(first, [](char c) { return c >= 'A' && c <= 'Z'; });
-  name.registry = has_registry ? first : kHub;
-  if (name.registry == "index.docker.io" || name.registry == "registry-1.docker.io") name.registry = kHub;
+  name.registry = has_registry ? first : oci::kDockerHub;
+  if (oci::IsDockerHub(name.registry)) name.registry = oci::kDockerHub;
   std::string_view rest = has_registry ? image.substr(slash + 1) : image;
   if (const auto colon = rest.rfind(':'); colon != rest.npos) {
     name.tag = rest.substr(colon + 1);
     rest = rest.substr(0, colon);
   }
   name.repository = rest;
-  if (name.registry == kHub && !rest.contains('/')) name.repository.insert(0, "library/");
+  if (name.registry == oci::kDockerHub && !rest.contains('/')) name.repository.insert(0, "library/");
   return name;
 }
 
@@ -86,11 +86,10 @@ std::string NormalizeRegistry(std::string_view typed) {
   typed.remove_prefix(std::min(typed.find_first_not_of(' '), typed.size()));
   if (const auto scheme = typed.find("://"); scheme != std::string_view::npos) typed.remove_prefix(scheme + 3);
   typed = typed.substr(0, typed.find_last_not_of("/* ") + 1);
-  std::string host(typed.substr(0, typed.find('/')));
+  std::string host = LowerAscii(typed.substr(0, typed.find('/')));
   std::string_view path = typed.substr(host.size());
-  std::ranges::transform(host, host.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  if (host == "index.docker.io" || host == "registry-1.docker.io") {
-    host = kHub;
+  if (host != oci::kDockerHub && oci::IsDockerHub(host)) {
+    host = oci::kDockerHub;
     if (path == "/v1" || path == "/v2") path = "";  // as `docker login` prints it
   }
   return host.append(path);

@@ -10,6 +10,7 @@
 #include "src/base/json.h"
 #include "src/base/json_members.h"
 #include "src/daemon/version.h"
+#include "src/oci/docker_hub.h"
 #include "src/oci/registry.h"
 
 namespace rempart {
@@ -65,7 +66,7 @@ cli::AskRegistry RegistriesOfUser(Clock& clock) {
                         const std::string& reference) -> Result<cli::KnownImage> {
     std::unique_ptr<oci::Registry>& registry = (*open)[host];
     if (!registry) {
-      auto made = oci::MakeRegistry({.host = host == "docker.io" ? "registry-1.docker.io" : host,
+      auto made = oci::MakeRegistry({.host = oci::ApiHostOf(host),
                                      .ca_pem = "",
                                      .logins = DockerLogins(DockerConfigFile(), host),
                                      .user_agent = UserAgent("kubectl-rempart"),

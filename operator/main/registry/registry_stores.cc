@@ -5,6 +5,7 @@
 #include "src/daemon/environment.h"
 #include "src/daemon/version.h"
 #include "src/oci/curl/curl_transport.h"
+#include "src/oci/docker_hub.h"
 
 namespace rempart {
 
@@ -21,7 +22,7 @@ Result<std::unique_ptr<oci::Store>> OpenStore(const api::RegistryAddress& addres
   const auto ca_file = address.ca.empty() ? FromEnvironment("SSL_CERT_FILE").value_or("") : "";
   const auto ca = ca_file.empty() ? address.ca : ReadFile(ca_file, kMaxCaFile);
   if (!ca) return Fail(Error(ca.error()).While("SSL_CERT_FILE"));
-  return oci::MakeStore({.host = address.host == "docker.io" ? "registry-1.docker.io" : address.host,
+  return oci::MakeStore({.host = oci::ApiHostOf(address.host),
                          .ca_pem = address.ca,
                          .logins = logins,
                          .user_agent = UserAgent(settings.program),

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <expected>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -115,6 +116,71 @@ std::string WhyNone(const api::TenantWorkload& workload, const std::string& regi
   return fmt::format("waiting for a release of channel {} to pass through airlock {}", update.channel, update.airlock);
 }
 
+// Empty if the workload keeps its template's own images.
+struct ChosenRelease {
+  api::ReleasePtr release;
+  std::string name, registry;
+};
+
+// Returns the release whose images the workload gets, or why it must wait for one.
+std::expected<ChosenRelease, Injected::Waits> ChooseRelease(const InjectionDeps& deps,
+                                                            const api::TenantWorkload& workload,
+                                                            const std::string& region, const api::Child* child) {
+  const auto& update = workload.update;
+  if (!update) return ChosenRelease();
+  const auto planned = deps.given ? deps.given(workload.meta.key) : std::nullopt;
+  std::string name = planned.value_or("");
+  if (name.empty() && child != nullptr) name = workload.release;
+  // Earlier operators wrote the annotation alone. A tenant can write it too, so it never changes an image.
+  const bool by_annotation = name.empty() && child != nullptr && !child->release.empty();
+  if (by_annotation) name = child->release;
+  const api::ReleasePtr from = deps.release && !name.empty() ? deps.release(name) : nullptr;
+  const auto through = deps.airlock ? deps.airlock(update->airlock) : nullptr;
+  // The workload may have moved to another channel or region since: then it keeps what it runs until there is a
+  // release for it there.
+  const bool moved = from && (from->airlock != update->airlock || from->channel != update->channel ||
+                              (through && through->region != region));
+  const kube::Labels of_namespace =
+      deps.namespace_labels ? deps.namespace_labels(workload.meta.key.ns) : kube::Labels();
+  const bool selected = through && through->WaveOf(of_namespace, workload.labels);
+  const auto wait_for_release = [&] {
+    return std::unexpected(Injected::Waits{"WaitsForRelease", WhyNone(workload, region, through.get(), selected)});
+  };
+  // The template's own image may be older than the channel's, and must not start on data that a newer one migrated.
+  const bool plan_is_due = !planned && name.empty() && selected && through->Usable() && through->region == region;
+  if (moved || (plan_is_due && child == nullptr) || (name.empty() && !HasOwnImages(workload)))
+    return wait_for_release();
+  if (name.empty()) return ChosenRelease();
+  if (!from || !through)
+    return std::unexpected(
+        Injected::Waits{"ReleaseMissing", fmt::format("there is no {}: the running pods are left unchanged",
+                                                      from ? "Airlock " + update->airlock : "Release " + name)});
+  if (from->released_into != region || (by_annotation && (planned || !HasImagesOf(*child, *update, *from))))
+    return wait_for_release();
+  return ChosenRelease{from, std::move(name), through->registry};
+}
+
+// Returns why the workload cannot use its keys yet. `service` is null if there is no key service.
+std::optional<Injected::Waits> FindKeyObstacle(const InjectionDeps& deps, const api::TenantWorkload& workload,
+                                               const KeyService* service) {
+  using Waits = Injected::Waits;
+  if (!workload.keys.empty() && service == nullptr)
+    return Waits{"NoKeyService",
+                 "spec.keys: the operator has no key service configured: install the chart with keys.enabled=true"};
+  for (const std::string& name : workload.keys) {
+    const auto key = deps.tenant_key ? deps.tenant_key({workload.meta.key.ns, name}) : nullptr;
+    if (!key) return Waits{"KeyMissing", fmt::format("spec.keys: there is no TenantKey {} in this namespace", name)};
+    if (!key->AllowsWorkload(workload.meta.key.name) && !key->AllowsAccount(AccountOf(workload))) {
+      return Waits{"KeyNotAllowed",
+                   fmt::format("spec.keys: TenantKey {} does not allow this workload: add {{workload: {}}} "
+                               "to its spec.allow",
+                               name, workload.meta.key.name)};
+    }
+    if (!key->ready) return Waits{"KeyNotReady", fmt::format("spec.keys: TenantKey {} is not ready yet", name)};
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<std::string> InjectIntoTemplate(const api::TenantWorkload& workload, const api::Release* release,
@@ -132,67 +198,25 @@ Result<std::string> InjectIntoTemplate(const api::TenantWorkload& workload, cons
 Injected InjectionDeps::For(std::shared_ptr<const api::TenantWorkload> workload, const std::string& region,
                             const api::Child* child) const {
   Injected injected{.workload = workload};
-  const auto wait = [&](std::string reason, std::string message) {
-    injected.waits = {std::move(reason), std::move(message)};
+  const auto wait = [&](Injected::Waits why) {
+    injected.waits = std::move(why);
     return injected;
   };
   if (!workload->invalid.empty() || (workload->keys.empty() && !workload->update)) return injected;
 
-  api::ReleasePtr from;
-  std::string registry;
-  if (const auto& update = workload->update) {
-    const auto planned = given ? given(workload->meta.key) : std::nullopt;
-    std::string name = planned.value_or("");
-    if (name.empty() && child != nullptr) name = workload->release;
-    // Earlier operators wrote the annotation alone. A tenant can write it too, so it never changes an image.
-    const bool by_annotation = name.empty() && child != nullptr && !child->release.empty();
-    if (by_annotation) name = child->release;
-    from = release && !name.empty() ? release(name) : nullptr;
-    const auto through = airlock ? airlock(update->airlock) : nullptr;
-    // The workload may have moved to another channel or region since: then it keeps what it runs until there is a
-    // release for it there.
-    const bool moved = from && (from->airlock != update->airlock || from->channel != update->channel ||
-                                (through && through->region != region));
-    const kube::Labels of_namespace = namespace_labels ? namespace_labels(workload->meta.key.ns) : kube::Labels();
-    const bool selected = through && through->WaveOf(of_namespace, workload->labels);
-    // The template's own image may be older than the channel's, and must not start on data that a newer one migrated.
-    const bool plan_is_due = !planned && name.empty() && selected && through->Usable() && through->region == region;
-    if (moved || (plan_is_due && child == nullptr) || (name.empty() && !HasOwnImages(*workload)))
-      return wait("WaitsForRelease", WhyNone(*workload, region, through.get(), selected));
-    if (!name.empty()) {
-      if (!from || !through)
-        return wait("ReleaseMissing", fmt::format("there is no {}: the running pods are left unchanged",
-                                                  from ? "Airlock " + update->airlock : "Release " + name));
-      if (from->released_into != region || (by_annotation && (planned || !HasImagesOf(*child, *update, *from))))
-        return wait("WaitsForRelease", WhyNone(*workload, region, through.get(), selected));
-      registry = through->registry;
-      injected.release = name;
-    }
-  }
+  const auto chosen = ChooseRelease(*this, *workload, region, child);
+  if (!chosen) return wait(chosen.error());
+  injected.release = chosen->name;
   const auto service = key_service ? key_service() : nullptr;
-  for (const std::string& name : workload->keys) {
-    if (!service) {
-      return wait("NoKeyService",
-                  "spec.keys: the operator has no key service configured: install the chart with keys.enabled=true");
-    }
-    const auto key = tenant_key ? tenant_key({workload->meta.key.ns, name}) : nullptr;
-    if (!key) return wait("KeyMissing", fmt::format("spec.keys: there is no TenantKey {} in this namespace", name));
-    if (!key->AllowsWorkload(workload->meta.key.name) && !key->AllowsAccount(AccountOf(*workload))) {
-      return wait("KeyNotAllowed",
-                  fmt::format("spec.keys: TenantKey {} does not allow this workload: add {{workload: {}}} "
-                              "to its spec.allow",
-                              name, workload->meta.key.name));
-    }
-    if (!key->ready) return wait("KeyNotReady", fmt::format("spec.keys: TenantKey {} is not ready yet", name));
-  }
+  if (const auto obstacle = FindKeyObstacle(*this, *workload, service.get())) return wait(*obstacle);
 
   const KeyService* keys = workload->keys.empty() ? nullptr : service.get();
-  auto made = InjectIntoTemplate(*workload, from.get(), registry, keys);
-  if (!made) return wait("InvalidSpec", made.error().message);
+  auto made = InjectIntoTemplate(*workload, chosen->release.get(), chosen->registry, keys);
+  if (!made) return wait({"InvalidSpec", made.error().message});
   auto with = std::make_shared<api::TenantWorkload>(*workload);
   with->template_json = *std::move(made);
   injected.version =
-      injected.release + " " + registry + (keys != nullptr ? " " + DigestOf(keys->address + keys->ca_pem) : "");
+      injected.release + " " + chosen->registry + (keys != nullptr ? " " + DigestOf(keys->address + keys->ca_pem) : "");
   injected.workload = std::move(with);
   return injected;
 }

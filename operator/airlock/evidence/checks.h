@@ -91,6 +91,9 @@ std::vector<const Document*> SelectSboms(const ImageEvidence& evidence, const ap
 // Returns the first check with the worst verdict; null if there are no checks.
 const Check* WorstOf(const std::vector<Check>& checks);
 
+// How far in the future the time of a report or a VEX statement may be.
+inline constexpr Duration kClockSkew = std::chrono::minutes(5);
+
 // The reasons of a check that accepting findings can fix.
 inline constexpr const char *kVulnerable = "Vulnerable", *kIncompleteScan = "IncompleteScan";
 inline bool IsAcceptable(const Check& check) { return check.reason == kVulnerable || check.reason == kIncompleteScan; }

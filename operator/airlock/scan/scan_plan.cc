@@ -38,7 +38,7 @@ std::vector<evidence::Platform> PlatformsToScan(const evidence::ImageEvidence& i
     return report.kind == evidence::Kind::kReport && report.error.empty() && report.format == schedule.format &&
            std::ranges::count(document.scanners, schedule.signer) > 0 &&
            std::ranges::count(report.subjects, platform.digest) > 0 && report.scanned > schedule.now - every &&
-           report.scanned <= schedule.now + std::chrono::minutes(5) &&
+           report.scanned <= schedule.now + evidence::kClockSkew &&
            report.database_built >= std::chrono::floor<std::chrono::seconds>(schedule.database);
   };
   std::vector<evidence::Platform> due;

@@ -13,6 +13,7 @@
 
 #include "src/base/json.h"
 #include "src/base/parse_number.h"
+#include "src/base/text.h"
 #include "src/http/origin.h"
 #include "src/kube/exec_plugin.h"
 #include "src/kube/kubeconfig_parse.h"
@@ -122,9 +123,7 @@ std::string ProxyFromEnvironment(const std::string& server, const Getenv& getenv
   std::string proxy = FirstSet(getenv, {"HTTPS_PROXY", "https_proxy"});
   const auto origin = http::ParseOrigin(server);
   if (proxy.empty() || !origin || !origin->tls || origin->is_loopback) return {};
-  std::string entries = FirstSet(getenv, {"NO_PROXY", "no_proxy"});
-  std::ranges::transform(entries, entries.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
+  const std::string entries = LowerAscii(FirstSet(getenv, {"NO_PROXY", "no_proxy"}));
   std::string_view rest = entries;
   while (!rest.empty()) {
     const auto comma = std::min(rest.find(','), rest.size());

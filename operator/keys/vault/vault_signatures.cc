@@ -1,6 +1,5 @@
 // The routes sign, hmac and verify. The rules for each algorithm are in model/signatures.h.
 #include <algorithm>
-#include <cctype>
 #include <optional>
 #include <span>
 #include <string>
@@ -12,6 +11,7 @@
 #include "operator/keys/vault/vault_items.h"
 #include "operator/keys/vault/vault_reply.h"
 #include "operator/keys/vault/vault_text.h"
+#include "src/base/text.h"
 
 namespace rempart::keys {
 namespace {
@@ -49,8 +49,7 @@ Result<bool> ReadChoice(const VaultFields& fields, const std::string& name, cons
 
 Result<std::int64_t> ReadSaltLength(const VaultFields& fields) {
   if (!IsGiven(fields, "salt_length")) return kSaltAuto;
-  std::string word(fields.Text("salt_length").value_or(""));
-  std::ranges::transform(word, word.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  const std::string word = LowerAscii(fields.Text("salt_length").value_or(""));
   if (word == "auto") return kSaltAuto;
   if (word == "hash") return kSaltOfHash;
   const auto number = fields.Number("salt_length");

@@ -34,7 +34,8 @@ Result<std::vector<RegionIdentity>> ReadRegionIdentities(kube::Api& api, const s
     if (auto one = api::DecodeNamespace(object); one && (ns.empty() || one->meta.key.name == ns))
       facts.namespaces.push_back(*std::move(one));
   };
-  if (const Status read = kube::ForEachListed(api, api::kNamespaces, {}, add_namespace, {}); !read)
+  const kube::ListCall call{.query = ns.empty() ? "" : "fieldSelector=" + kube::Escape("metadata.name=" + ns)};
+  if (const Status read = kube::ForEachListed(api, api::kNamespaces, call, add_namespace, {}); !read)
     return Fail(read.error());
   for (const api::SovereignRegion& region : regions) {
     const checks::RegionView view =

@@ -49,7 +49,9 @@ TEST(ShippedProfiles, CanAllBeUsed) {
     EXPECT_EQ(profile.meta.key.name, name) << "as its file";
     for (const Location& at : profile.locations) {
       EXPECT_NE(at.source, "") << name << " " << at.region << ": where is that from?";
-      if (!at.confirmed) EXPECT_NE(at.note + at.source, "") << name << " " << at.region;
+      if (!at.confirmed) {
+        EXPECT_NE(at.note + at.source, "") << name << " " << at.region;
+      }
     }
   }
 }

@@ -153,7 +153,9 @@ TEST(ParseAnswerJson, ReadsWhatParseAnswerReads) {
     if (!json) continue;
     std::string written;
     ASSERT_NO_THROW(written = json->dump()) << "it can be written again";
-    if (text.size() < 500) EXPECT_EQ(*ParseJson(view->Minified()), *json);
+    if (text.size() < 500) {
+      EXPECT_EQ(*ParseJson(view->Minified()), *json);
+    }
   }
   EXPECT_FALSE(ParseAnswerJson("[1,2]", 4)) << "bounded";
   EXPECT_TRUE(ParseAnswerJson("[\"\xff\"]", 5)) << "by what came, not by what it became";

@@ -109,9 +109,15 @@ TEST(VaultBody, ReadsWhatAnotherReaderReads) {
     for (const auto& [name, member] : object.items()) {
       if (name == "batch_input") continue;
       EXPECT_EQ(fields.Has(name), !member.is_null());
-      if (member.is_string()) EXPECT_EQ(fields.Text(name), member.get<std::string>());
-      if (member.is_number()) EXPECT_EQ(fields.Number(name), member.get<std::int64_t>());
-      if (member.is_boolean()) EXPECT_EQ(fields.Flag(name), member.get<bool>());
+      if (member.is_string()) {
+        EXPECT_EQ(fields.Text(name), member.get<std::string>());
+      }
+      if (member.is_number()) {
+        EXPECT_EQ(fields.Number(name), member.get<std::int64_t>());
+      }
+      if (member.is_boolean()) {
+        EXPECT_EQ(fields.Flag(name), member.get<bool>());
+      }
     }
   };
   for (int i = 0; i < 2000; ++i) {

@@ -75,7 +75,7 @@ spec:
                     items:
                       maxLength: 253
                       minLength: 6
-                      pattern: ^(group|user):.+$
+                      pattern: ^(group|user):.*[^:]$
                       type: string
                     maxItems: 100
                     type: array
@@ -85,7 +85,7 @@ spec:
                     items:
                       maxLength: 253
                       minLength: 6
-                      pattern: ^((group|user):.+|nobody)$
+                      pattern: ^((group|user):.*[^:]|nobody)$
                       type: string
                     maxItems: 100
                     type: array
@@ -106,7 +106,7 @@ spec:
                         items:
                           maxLength: 253
                           minLength: 6
-                          pattern: ^(group|user):.+$
+                          pattern: ^(group|user):.*[^:]$
                           type: string
                           x-kubernetes-validations:
                           - message: must be a whole name of at most 253 bytes, not a prefix
@@ -206,7 +206,7 @@ spec:
                     items:
                       maxLength: 253
                       minLength: 6
-                      pattern: ^(group|user):.+$
+                      pattern: ^(group|user):.*[^:]$
                       type: string
                     maxItems: 100
                     type: array
@@ -216,7 +216,7 @@ spec:
                     items:
                       maxLength: 253
                       minLength: 6
-                      pattern: ^((group|user):.+|nobody)$
+                      pattern: ^((group|user):.*[^:]|nobody)$
                       type: string
                     maxItems: 100
                     type: array
@@ -229,7 +229,7 @@ spec:
                         items:
                           maxLength: 253
                           minLength: 6
-                          pattern: ^(group|user):.+$
+                          pattern: ^(group|user):.*[^:]$
                           type: string
                         maxItems: 100
                         minItems: 1
@@ -249,7 +249,7 @@ spec:
                         items:
                           maxLength: 253
                           minLength: 6
-                          pattern: ^(group|user):.+$
+                          pattern: ^(group|user):.*[^:]$
                           type: string
                         maxItems: 100
                         minItems: 1

@@ -122,7 +122,7 @@ identity:
   type: string
   minLength: 6
   maxLength: 253
-  pattern: ^(group|user):.+$
+  pattern: '^(group|user):.*[^:]$'
 
 login_word:
   type: string

@@ -352,7 +352,7 @@ spec:
                       type: string
                       maxLength: 40
               notices:
-                description: Webhook notifications, recorded so that none is sent twice.
+                description: Webhook notifications and their delivery. One is sent again if the connection closed before any response.
                 type: array
                 maxItems: 30
                 x-kubernetes-list-type: map

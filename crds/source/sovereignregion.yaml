@@ -1068,7 +1068,7 @@ spec:
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
-                    items: {$from: identity, pattern: '^((group|user):.+|nobody)$'}
+                    items: {$from: identity, pattern: '^((group|user):.*[^:]|nobody)$'}
                   nodeIdentity:
                     description: >-
                       Who may change the location labels, profile-required labels and provider ID of the region's nodes, and
@@ -1087,7 +1087,7 @@ spec:
                     type: array
                     maxItems: 100
                     x-kubernetes-list-type: set
-                    items: {$from: identity, pattern: '^((group|user):.+|nobody)$'}
+                    items: {$from: identity, pattern: '^((group|user):.*[^:]|nobody)$'}
                   support:
                     description: >-
                       Allows time-limited support access that a tenant approves. Its rules deny in every enforcement mode. Without

@@ -423,7 +423,7 @@ spec:
                 maxLength: 1024
                 type: string
               notices:
-                description: Webhook notifications, recorded so that none is sent twice.
+                description: Webhook notifications and their delivery. One is sent again if the connection closed before any response.
                 items:
                   properties:
                     attempt:

@@ -16,7 +16,8 @@ install(FILES deploy/kms/encryption-config.yaml deploy/kms/softhsm2.conf deploy/
 set(made)
 function(written_by program file)
   add_custom_command(OUTPUT ${generated}/${file} COMMAND ${CMAKE_COMMAND} -E make_directory ${generated}
-                     COMMAND ${ARGN} > ${generated}/${file} DEPENDS ${program} ${CMAKE_SOURCE_DIR}/hack/package.d/man.py VERBATIM)
+                     COMMAND ${ARGN} > ${generated}/${file} DEPENDS ${program} ${CMAKE_SOURCE_DIR}/hack/package.d/man.py
+                     ${CMAKE_SOURCE_DIR}/hack/generate.d/program_help.py VERBATIM)
   set(made ${made} ${generated}/${file} PARENT_SCOPE)
 endfunction()
 foreach(pair rempart-operator=operator rempart-keys=keys rempart-airlock=airlock kubectl-rempart=plugin)

@@ -178,7 +178,7 @@ CLI::App* AddInitCommand(CLI::App& app, InitArguments& arguments) {
   init->footer(
       "Changes nothing in the cluster. The country comes from a hosting profile, or from --country with --location.\n"
       "\n"
-      "  kubectl rempart init --image registry.example/rempart/rempart-operator:0.1.0 --keys\n"
+      "  kubectl rempart init --image registry.example/rempart/rempart-operator:TAG --keys\n"
       "  kubectl rempart init --country FR --location paris -o manifests\n"
       "  kubectl rempart init --registry registry.example --airlock vendor --supplier-key cosign.pub --approver "
       "alice.pub");

@@ -37,6 +37,7 @@ componentsPatches:
   - {key: kubelet-client-certificate, value: @PKI@/admin.crt}
   - {key: kubelet-client-key, value: @PKI@/admin.key}
   - {key: kubelet-preferred-address-types, value: "InternalIP,Hostname"} # a simulated node has the latter alone
+  # @OLD-ETCD@
   # @AUDIT@
   # @STATIC-POLICIES@
   # @ENCRYPTION@

@@ -36,7 +36,9 @@ kind: SovereignRegion
 metadata: {name: france}
 spec:
   country: FR
-  hosting: {locations: [{region: fr-par, zones: [fr-par-1, fr-par-2, fr-par-3], country: FR}]}
+  hosting:
+    locations: [{region: fr-par, zones: [fr-par-1, fr-par-2, fr-par-3], country: FR}]
+    taintOutsideNodes: true
   podSecurity: Baseline
   enforcement: Enforce
 Y
@@ -89,7 +91,7 @@ release 1.1.0 "$(image 1.1.0)"
 must kubectl wait releases.rempart.dev/web-1.1.0 --for=condition=Verified --timeout=60s
 comment 'Version 1.0.0 runs. The supplier has signed 1.1.0, and it needs two approvals.'
 IMAGE=$(ref 1.1.0)
-show 'denied request: RP-303' 'kubectl run early -n acme --image=$IMAGE'
+show 'denied request: RP-303 spec.containers.name=early' 'kubectl run early -n acme --image=$IMAGE'
 must approve 1.1.0 security-office
 comment 'The security office has approved it. Now the second approver does.'
 show 'releaseapproval.* created' 'kubectl rempart release approve web-1.1.0 --key operations.pem'

@@ -203,7 +203,7 @@ CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps
             "\nThe region is unchanged. Fix what is listed (see kubectl rempart fix --help), or confirm with --yes.\n",
             1};
   if (const auto switched = Switch(*evaluated, deps.api); !switched) return Unusable(switched.error().message);
-  deps.show("Set spec.enforcement to Enforce. If your manifest or Helm values set that field, change it there too.\n");
+  deps.show("spec.enforcement is now Enforce. If your manifest or Helm values set that field, change it there too.\n");
   CommandResult result = AwaitSelfTest(arguments, *timeout, deps);
   ReportGitConflict(conflict, result);
   return result;

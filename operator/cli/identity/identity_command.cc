@@ -136,7 +136,7 @@ CommandResult EnforceIdentity(const IdentityArguments& arguments, const Identity
     if (const Status set = SetEnforce(api, read.region.meta, "/spec/access/identity/enforcement"); !set)
       return Unusable(set.error().message);
     result.output +=
-        "Set spec.access.identity.enforcement to Enforce. It takes effect once the operator has reconciled it.\n";
+        "spec.access.identity.enforcement is now Enforce. It takes effect once the operator has reconciled it.\n";
   }
   result.exit_code = 0;
   ReportGitConflict(conflict, result);

@@ -90,7 +90,7 @@ CommandResult RunKeyCommand(const KeyArguments& arguments, const KeyCommandDeps&
   if (arguments.action == kDescribe) return DescribeKey(arguments, deps);
   if (arguments.action != kBackup && arguments.action != kRestore) return ChangeKeyVersions(arguments, deps);
   if (arguments.service.addresses.size() > 1 && (!arguments.file.empty() || arguments.certificates.empty()))
-    return Unusable("--address: give only one address; the embedded SoftHSM has one replica");
+    return Unusable("--address: give only one address: one replica makes or restores a backup");
   return arguments.action == kRestore ? RestoreKeys(arguments, deps) : BackUpKeys(arguments, deps);
 }
 

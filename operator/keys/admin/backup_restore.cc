@@ -28,7 +28,9 @@ std::set<std::string> LabelsOfStores(std::span<const StoreContent> stores) {
 }
 
 std::unexpected<Error> NeedsForce(const std::vector<std::string>& keys) {
-  return Fail(Error::Conflict("these keys would stop working, so add --force: " + NameSome(keys)));
+  return Fail(Error::Conflict(
+      "these keys would stop working: " + NameSome(keys) +
+      ". Rotate them, let clients rewrap, and retire these versions first; or add --force to lose them"));
 }
 
 }  // namespace

@@ -70,7 +70,7 @@ def test_restore_can_be_undone_and_replaced_tokens_moved_away(site: Installation
     assert "Would restore" in site.admin("key", "restore", backup, "--dry-run").stdout
     assert not ledger.records(site.service.state, event="restore")
     site.restore(backup)
-    assert "so add --force: acme/payments version 1" in site.admin("key", "restore", "--undo", status=2).stderr
+    assert "would stop working: acme/payments version 1" in site.admin("key", "restore", "--undo", status=2).stderr
     site.restore("--undo", "--force")
     site.api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="KeyMissing")
     site.restore("--undo")

@@ -99,7 +99,7 @@ TEST(StatusCommand, AHealthyRegionBeginsWithItsPromisesAndIsShort) {
   const std::string text = ShowStatus({}, deps).output;
   EXPECT_THAT(text, testing::StartsWith("Region france (FR), Enforce mode: Ready\n"
                                         "  Data residency  holds. Tenants' pods run in the region.\n"
-                                        "  Local keys      holds. Tenants' keys are in the region's HSM.\n"
+                                        "  Local keys      holds. Only pods in the region can use tenants' keys.\n"
                                         "  Staged updates  holds. Tenants run only released images.\n"));
   EXPECT_LE(CountOf("\n", text), 15U) << text;
   EXPECT_EQ(CountOf("Needs attention", text) + CountOf("\x1b", text), 0U) << text;

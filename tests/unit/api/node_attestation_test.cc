@@ -61,7 +61,7 @@ TEST(DecodeNodeAttestation, ARefusalSaysFieldAndFix) {
       {Without(Good(), "/spec/envelope"), "spec.envelope: is missing: give an object"},
       {With(Good(), "/spec/envelope", "x"), "spec.envelope: \"x\" is not an object"},
       {With(Good(), "/spec/envelope/payload", "e30"), "spec.envelope: payload: not valid base64"},
-      {With(Good(), "/spec/envelope/payload", nullptr), "spec.envelope: payload: is not a text"},
+      {With(Good(), "/spec/envelope/payload", nullptr), "spec.envelope: payload: is not a string"},
       {With(Good(), "/spec/envelope/signatures", Json::array()), "spec.envelope: signatures: has 0 elements"},
       {With(Good(), "/spec/envelope/signatures/1/sig", "A"), "spec.envelope: signatures[1].sig: not valid base64"},
       {With(Good(), "/spec/envelope/payload", std::string(200'000, 'A')), "spec.envelope: JSON: 200"},

@@ -174,7 +174,7 @@ TEST(Kubeconfig, Refusals) {
       {File(kPlainCluster, "{password: hunter2}"), "user.password is not supported"},
       {File(kPlainCluster, "{auth-provider: {name: gcp}}"), "user.auth-provider is not supported"},
       {File(kPlainCluster, "{token: hunter2, as: root}"), "as is not supported here"},
-      {File(kPlainCluster, "{token: \"hunter2\\r\\nX: y\"}"), "user.token has characters"},
+      {File(kPlainCluster, "{token: \"hunter2\\r\\nX: y\"}"), "user.token has invalid characters"},
       {File(kPlainCluster, "{token: [hunter2]}"), "user.token must be a string"},
       {File(kPlainCluster, "{client-certificate: x}"), "user.client-key is missing"},
       {File(kPlainCluster, "{client-key: x}"), "user.client-certificate is missing"},

@@ -150,7 +150,7 @@ TEST(ReadDocument, Utf16IsReadByItsMark) {
     EXPECT_THAT(ReadAll(wide).problems, ElementsAre());
     EXPECT_EQ(ReadAll(wide).objects.size(), 2U);
     EXPECT_THAT(ReadAll(wide.substr(0, 2) + (big ? std::string("\xD8\0", 2) : std::string("\0\xD8", 2))).problems,
-                ElementsAre(HasSubstr("@1: cannot be read: UTF-16")))
+                ElementsAre(HasSubstr("@1: cannot be read: the text is UTF-16")))
         << "half a character";
     EXPECT_THAT(ReadAll(wide.substr(2)).problems, ElementsAre(HasSubstr("a zero byte, so the text may be UTF-16")));
   }

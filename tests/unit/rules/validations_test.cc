@@ -104,7 +104,7 @@ TEST(Validations, TellOfEveryRule) {
   EXPECT_THAT(
       says,
       HasSubstr(
-          R"(volumes.orValue([]).map(e1, has(e1.image), e1.?image.?reference.orValue(""))).filter(it, !((it == "") || it.matches("@sha256:[0-9a-f]{64}$")))])"))
+          R"(.map(at, ![at[1]].all(it, ((it == "") || it.matches("@sha256:[0-9a-f]{64}$"))), string(at[0]) + ": " + string(at[1])))"))
       << "those alone that are against the rule";
 }
 

@@ -58,6 +58,18 @@ TEST_F(ReleaseHealthTest, EveryState) {
   EXPECT_EQ(In(State::kPending), "Reconciling:Pending Ready=False");
 }
 
+TEST_F(ReleaseHealthTest, ARollbacksCauseIsStoredWithoutItsAdvice) {
+  facts.progress.cause = "wave canary failed";
+  for (const State state : {State::kRollingBack, State::kRolledBack, State::kAborted}) {
+    facts.progress.message = "wave canary failed; the rollback waits for pod a/b";
+    In(state);
+    EXPECT_EQ(ReadProgress(*release).cause, facts.progress.cause);
+    EXPECT_EQ(ReadProgress(*release).message, facts.progress.message);
+  }
+  In(State::kRollingOut);
+  EXPECT_EQ(ReadProgress(*release).cause, "");
+}
+
 TEST_F(ReleaseHealthTest, AMissingSignatureStallsAndAnUnavailableRegistryDoesNot) {
   facts.verification.result = Verification::kRefused;
   EXPECT_EQ(In(State::kPending), "Stalled:NotSigned Ready=False");

@@ -199,7 +199,8 @@ TEST_F(KeyUses, FollowsPagesRenewsItsTokenAndReportsPruning) {
 }
 
 TEST_F(KeyUses, NamesAMissingReplicaAlsoIfItIsTheFirst) {
-  EXPECT_THAT(cluster.Run("key uses payments -n acme --address https://0").error, HasSubstr("replica 1: no --address"));
+  EXPECT_THAT(cluster.Run("key uses payments -n acme --address https://0").error,
+              HasSubstr("replica 1: not reachable at any --address"));
   EXPECT_EQ(cluster.Run("key uses payments -n acme --address https://1 --address https://0").exit_code, 0);
   cluster.pods.erase(0);
   const CommandResult result = cluster.Run("key uses payments -n acme");

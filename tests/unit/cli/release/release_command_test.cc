@@ -218,6 +218,9 @@ TEST_F(ReleaseCommandTest, DescribeShowsMetricCheckResults) {
 }
 
 TEST_F(ReleaseCommandTest, WithoutTheClusterItReadsAFile) {
+  const auto misspelled = ReadReleaseSubject(
+      "apiVersion: rempart.dev/v1alpha1\nkind: Airlock\nmetadata: {name: a}\nspec:\n  wavse: []\n", "f.yaml", "web");
+  EXPECT_EQ(misspelled.error().message, "f.yaml:5: Airlock: spec.wavse is not a known field: did you mean waves?");
   const auto missing =
       ReadReleaseSubject("{apiVersion: v1, kind: Namespace, metadata: {name: kube-system}}", "f.yaml", "web");
   EXPECT_THAT(missing.error().message,

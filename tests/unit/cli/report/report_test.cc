@@ -66,6 +66,13 @@ TEST(ReportPage, HasWhatAnAuditorAsks) {
                     Not(HasSubstr("<td>frankfurt-1"))));
 }
 
+TEST(ReportPage, StatesACaveatOnceAndRefersToIt) {
+  const std::string page = Page(checks::sound_cluster::SoundCluster());
+  const std::string caveat = "No rule applies in the exempt namespaces";
+  EXPECT_EQ(page.find(caveat), page.rfind(caveat));
+  EXPECT_THAT(page, AllOf(HasSubstr("<ol class=\"note\"><li>" + caveat), HasSubstr("See caveat 1.")));
+}
+
 TEST(ReportPage, IsGreenOnlyWhereNothingIsLeftToAsk) {
   checks::Facts facts = checks::sound_cluster::SoundCluster();
   facts.namespaces.clear();

@@ -124,6 +124,12 @@ TEST(StatusCommand, OneCauseIsNamedOnceWithItsNextCommand) {
   Json audit = Region("a", "True");
   audit["spec"]["enforcement"] = "Audit";
   expect(DepsOf({audit}), "Audit mode denies nothing", "kubectl rempart enforce a");
+  checks::Facts violated = SoundCluster();
+  violated.regions.front()["status"]["violations"] =
+      Json::parse(R"([{"rule": "RP-101", "count": 1}, {"rule": "RP-303", "count": 2}])");
+  StatusDeps deps = DepsOf(violated.regions);
+  deps.facts = [&](const std::string&) { return violated; };
+  expect(deps, "RP-101 (1), RP-303 (2)", "kubectl rempart enforce france --dry-run");
 }
 
 TEST(StatusCommand, PrintsByName) {

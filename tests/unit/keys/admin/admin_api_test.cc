@@ -163,7 +163,7 @@ TEST_F(AdminApiTest, RestoreIntoAnEmptyTokenNeedsNoOpenHsm) {
 
 TEST_F(AdminApiTest, RestoreRefusesAnotherRegionAndBrokenUploads) {
   const std::string bytes = Backup(), sum = crypto::Sha256Hex(bytes);
-  EXPECT_THAT(Restore(Backup("germany"), true).body, HasSubstr("of the region germany"));
+  EXPECT_THAT(Restore(Backup("germany"), true).body, HasSubstr("from the region germany"));
   EXPECT_EQ(Restore("no backup", true).status, 400);
   EXPECT_EQ(replica.Post("restore", kAdmin, {{"sha256", "0"}, {"size", bytes.size()}}, bytes).status, 400);
   EXPECT_EQ(replica.Post("restore", kAdmin, {{"sha256", sum}, {"size", kMaxBackupBytes + 1}}, bytes).status, 400);

@@ -201,7 +201,8 @@ Verdict OwnPodsInRegion(const Context& in) {
       (region.empty() ? outside : elsewhere)
           .push_back(fmt::format("{}/{} ({})", in.region.operator_namespace, pod, name));
   }
-  if (!outside.empty())
+  // Until the operator has evaluated the nodes, none has a region's label.
+  if (!outside.empty() && in.status.qualified)
     return Verdict::Violated(in.Say("Pods of Rempart run outside the region: {}.",
                                     "Des pods de Rempart tournent hors de la région : {}.",
                                     Examples(outside, kMaxNamed)));
@@ -224,8 +225,8 @@ Verdict DataInEu(const Context& in) {
   const Required evidence = RequirePlacement(in);
   if (!evidence && evidence.error().result() == CheckResult::kViolated)
     return Verdict(evidence.error())
-        .LeaveOut(in.Say("The region is stricter than the clause: a place outside it may still be in the EU.",
-                         "La région est plus stricte que l'exigence : un lieu hors de la région peut être dans l'UE."));
+        .LeaveOut(in.Say("Nodes outside the region count as a violation here, even if they are in the EU.",
+                         "Les nœuds hors de la région comptent ici comme une infraction, même s'ils sont dans l'UE."));
   if (!in.rules.storage || in.rules.storage->classes.empty())
     return Verdict::NotConfigured(in.Say("Volumes may be anywhere: set spec.storage.classes.",
                                          "Les volumes peuvent être ailleurs : renseignez spec.storage.classes."));

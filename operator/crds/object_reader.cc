@@ -18,8 +18,8 @@ Result<kube::View> ObjectReader::Parse(const manifest::Manifest& object) {
 }
 
 Error ObjectReader::Located(const manifest::Manifest& object, Error error, const std::string& field) const {
-  return std::move(error).While(
-      fmt::format("{}:{}: {}", file_, object.LineOf(field), MemberText(object.object, "kind")));
+  const std::string kind = MemberText(object.object, "kind");
+  return std::move(error).While(file_.empty() ? kind : fmt::format("{}:{}: {}", file_, object.LineOf(field), kind));
 }
 
 }  // namespace rempart::crds

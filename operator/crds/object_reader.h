@@ -15,6 +15,7 @@ namespace rempart::crds {
 
 class ObjectReader {
  public:
+  // `file` is "" for text that no user has seen.
   explicit ObjectReader(std::string file) : file_(std::move(file)) {}
 
   // For an object that `kubectl get` wrote. It may be invalid, as in the cluster.

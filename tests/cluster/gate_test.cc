@@ -71,6 +71,7 @@ TEST_F(GateTest, ARefusalNamesEveryRuleThatIsBroken) {
   EXPECT_THAT(all, ::testing::Not(::testing::HasSubstr("RP-104")));
 
   // The server drops a message of two lines, and one of over 5 KiB.
+  pod["spec"].erase("initContainers");
   pod["spec"]["containers"][0]["image"] = "evil.example/web\n\t:1";
   EXPECT_THAT(said(pod), ::testing::HasSubstr("evil.example/web :1 comes from a registry"));
   pod["spec"]["containers"][0]["image"] = "evil.example/web\x01:1";

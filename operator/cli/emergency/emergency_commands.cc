@@ -112,7 +112,7 @@ CommandResult PauseRegion(const EmergencyArguments& arguments, const EnforceDeps
   const std::string until = FormatTime(now + *length);
   return SetPause(arguments, {{"since", FormatTime(now)}, {"until", until}, {"reason", arguments.reason}},
                   fmt::format("Region {0} is paused until {1}.\n"
-                              "Nothing is evicted or rolled out, and lost nodes run pods and use keys again.\n"
+                              "Nothing is evicted or rolled out, and lost nodes, if any, can run pods and use keys.\n"
                               "Admission only warns, except for placement, access and privileged pods.\n"
                               "To end the pause earlier: kubectl rempart resume {0}\n",
                               arguments.region, until),
@@ -120,7 +120,10 @@ CommandResult PauseRegion(const EmergencyArguments& arguments, const EnforceDeps
 }
 
 CommandResult ResumeRegion(const EmergencyArguments& arguments, const EnforceDeps& deps) {
-  std::string done = fmt::format("Region {} is not paused: its rules apply.\n", arguments.region);
+  const auto before = RegionIn(deps.api.Get(api::kRegions, {"", arguments.region}, {}));
+  const bool was_paused = !before || !ValueAt(before->object, {"spec", "pause"}).is_null();
+  std::string done =
+      fmt::format("Region {} {}: its rules apply.\n", arguments.region, was_paused ? "is resumed" : "was not paused");
   if (const auto nodes = ReadNodeNames(deps.api, arguments.region); nodes && !nodes->held.empty())
     done += fmt::format("A mass loss still awaits confirmation, so new pods and keys are denied on {}.\n",
                         checks::Examples(nodes->held, kMaxNodesNamed));

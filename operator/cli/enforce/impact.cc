@@ -106,7 +106,8 @@ void Impact::Add(const kube::Resource& resource, const Json& object, const std::
     }
     denied = true;
     const std::string field = violation.field.empty() ? "" : violation.field + ": ";
-    denied_[workload].messages.try_emplace(violation.rule, Printable(field + violation.message, kMaxMessageBytes));
+    denied_[workload].messages.try_emplace({violation.rule, violation.field},
+                                           Printable(field + violation.message, kMaxMessageBytes));
   }
   if (denied && is_pod) ++denied_[workload].pods;
 }
@@ -121,7 +122,7 @@ void Impact::AddOnDemandPod(const OnDemandPod& pod) {
   for (const rules::Violation& one :
        audit::ObjectEvaluator(*target_.region, setup_, governed).Evaluate(rules::Gate::kPods, object))
     if (one.rule != rules::kPodSecurityRule)  // only its image is known
-      later_[name].messages.try_emplace(one.rule, Printable(one.message, kMaxMessageBytes));
+      later_[name].messages.try_emplace({one.rule, ""}, Printable(one.message, kMaxMessageBytes));
 }
 
 void Impact::AddNamespace(const api::Namespace& ns) {
@@ -133,7 +134,7 @@ void Impact::AddNamespace(const api::Namespace& ns) {
                                                   {rules::Gate::kNamespace, &object, nullptr, &request}))
     if (one.rule == kNamespaceLabelRule)
       later_[fmt::format("Namespace {}, when its labels are applied again", ns.meta.key.name)].messages.try_emplace(
-          one.rule, Printable(one.message, kMaxMessageBytes));
+          {one.rule, ""}, Printable(one.message, kMaxMessageBytes));
 }
 
 std::string Impact::DescribeDenied(const std::map<std::string, Denied>& all, const Page& page,
@@ -141,8 +142,8 @@ std::string Impact::DescribeDenied(const std::map<std::string, Denied>& all, con
   std::string text;
   for (const auto& [workload, denied] : all | std::views::take(static_cast<std::ptrdiff_t>(max_entries))) {
     text += Wrapped("  ", workload + (denied.pods > 1 ? " (" + Counted(denied.pods, "pod") + ")" : ""), 4, page.width);
-    for (const auto& [rule, message] : denied.messages)
-      text += Wrapped(fmt::format("    {}  ", rule), message, 12, page.width);
+    for (const auto& [key, message] : denied.messages)
+      text += Wrapped(fmt::format("    {}  ", key.first), message, 12, page.width);
   }
   return text + Omitted(all.size(), max_entries);
 }
@@ -204,7 +205,7 @@ std::string Impact::Describe(const Page& page, std::size_t max_entries) const {
   const std::vector<std::string> risks = Risks();
   if (!risks.empty()) text += heading(edit_ == nullptr ? "Check before you switch:" : "Check before you apply it:");
   for (const std::string& risk : risks) text += Wrapped("  ", risk, 4, page.width);
-  if (IsEmpty()) text += "Nothing would be denied or evicted.\n";
+  if (IsEmpty()) text += fmt::format("Nothing would be {}denied or evicted.\n", edit_ == nullptr ? "" : "newly ");
 
   if (target_.namespaces.governed.empty())
     text +=

@@ -44,7 +44,7 @@ class Impact {
  private:
   struct Denied {
     std::size_t pods = 0;
-    std::map<std::string, std::string> messages;  // by rule: the first
+    std::map<std::pair<std::string, std::string>, std::string> messages;  // by rule and field: the first
   };
   using PodsByNode = std::map<std::string, std::size_t>;
 

@@ -128,7 +128,7 @@ Status Validate(const std::string& manifests) {
   if (auto region = ReadRegion(manifests, "the new region"); !region) return Fail(std::move(region.error()));
   return manifest::ForEachObject(manifests, "the new airlock", [](manifest::Manifest& one) -> Status {
     if (one.object["kind"] != "Airlock") return {};
-    const auto airlock = crds::ObjectReader("the new airlock").ReadManifest(std::move(one), api::DecodeAirlock);
+    const auto airlock = crds::ObjectReader("").ReadManifest(std::move(one), api::DecodeAirlock);
     return airlock ? Status() : Fail(airlock.error());
   });
 }

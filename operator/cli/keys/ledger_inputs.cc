@@ -27,7 +27,8 @@ Result<std::vector<std::string>> KeyFilesIn(const std::string& given) {
     if (files.size() > kMaxKeyFiles) return Fail(Error::Invalid("contains too many *.pub.pem: name the files"));
   }
   if (error) return Fail(Error::Invalid(error.message()));
-  if (files.empty()) return Fail(Error::Invalid("contains no public key, like ledger.pub.pem"));
+  if (files.empty())
+    return Fail(Error::Invalid("contains no public key named *.pub.pem: give the key's file itself, or rename it"));
   std::ranges::sort(files);
   return files;
 }

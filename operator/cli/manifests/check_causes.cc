@@ -28,6 +28,8 @@ std::string NameOf(const std::string& field) {
     if (const auto at = field.find(map); at != field.npos) return field.substr(at + map.size());
   std::string_view name = field;
   if (name.ends_with(']')) name = name.substr(0, name.rfind('['));
+  // "drop" alone would say nothing.
+  if (const auto at = name.rfind("capabilities."); at != name.npos) return std::string(name.substr(at));
   const auto dot = name.rfind('.');
   return std::string(dot == name.npos ? name : name.substr(dot + 1));
 }

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <string_view>
 
 #include "operator/cli/common/flag_values.h"
 #include "operator/cli/common/flags.h"
@@ -55,7 +56,9 @@ CommandResult DescribeParseError(const CLI::App& root, const CLI::ParseError& er
   if (const auto unknown = UnknownCommand(root)) return *unknown;
   std::string command;
   for (const CLI::App* one : path) command += one->get_name() + " ";
-  const char* fix = error.get_name() == "ConversionError" ? ". Write a number like 2 or 1.25" : "";
+  const char* fix = "";
+  if (error.get_name() == "ConversionError") fix = ". Write a number like 2 or 1.25";
+  if (std::string_view(error.what()).contains("At Most 1 ")) fix = ". Give this flag once";  // CLI11's words
   return Unusable(fmt::format("{}{}\nSee `{}--help`.", error.what(), fix, command));
 }
 
@@ -99,7 +102,10 @@ CommandTree::CommandTree(const std::string& description, const std::string& vers
       ->needs(as_user);
   root_->add_option("--as-uid", flags.as_uid, "UID to impersonate")->needs(as_user);
   AddDurationFlag(*root_, "--request-timeout", flags.request_timeout,
-                  "How long to wait for each API request; default: 30s");
+                  "How long to wait for each API request; default: 30s")
+      ->transform([](const std::string& text) {  // kubectl takes a plain number as seconds
+        return text.find_first_not_of("0123456789") == std::string::npos ? text + "s" : text;
+      });
   root_->add_option("-v,--v", flags.verbosity, "From 6 on, log each API request to standard error")
       ->transform(CleanFlagValue);
   AddNamespaceFlag(*root_, flags.ns, "The namespace, for the commands that list -n; the others ignore it");

@@ -98,6 +98,8 @@ def test_flags_that_contradict_each_other_are_refused(commands: dict[str, str], 
 
 def test_errors_name_the_fix() -> None:
     assert "takes a file, not a region's name" in plugin("check", "--region-file", "france", SAMPLE, status=2).stderr
+    assert "Give this flag once" in plugin("key", "list", "-o", "json", "-o", "yaml", status=2).stderr
+    plugin("version", "--request-timeout=5")
     assert "like 2 or 1.25" in plugin("attest", "node", "a", "--key=k", "--pue=1,25", status=2).stderr
 
 

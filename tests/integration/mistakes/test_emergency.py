@@ -217,7 +217,7 @@ def test_preview_reads_values_manifests_and_profiles(live: LiveRegion) -> None:
         return with_value(live.values, ("region", "spec", *path), to)
 
     generation = live.region()["metadata"]["generation"]
-    assert "Nothing would be denied or evicted" in preview(live.values, status=0)
+    assert "Nothing would be newly denied or evicted" in preview(live.values, status=0)
     assert "StatefulSet rempart-system/rempart-keys" in preview(*render(values=mistyped(live)))
     one_zone = preview(edited(*LOCATION[2:], "zones", to=ZONES[:2]))
     assert f"{PARIS[2]}:" in one_zone and f"{PARIS[0]}:" not in one_zone and "mass loss" not in one_zone

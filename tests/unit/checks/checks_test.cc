@@ -163,6 +163,12 @@ TEST(Checks, IsolationFailsWhereEverybodyCanUseAnExemptNamespace) {
   EXPECT_EQ(ResultOf(facts, "tenant-isolation"), "Violated");
 }
 
+TEST(Checks, OwnPodsAreUnknownBeforeTheOperatorHasRun) {
+  Facts facts = Patched(R"({"status": null})");
+  facts.own_pods["rempart-2"] = "frankfurt-1";
+  EXPECT_EQ(ResultOf(facts, "own-pods"), "Unknown");
+}
+
 TEST(Checks, OnlyOutagesFailTheStatus) {
   Facts facts = Patched(R"({"spec": {"enforcement": "Audit"}, "status": {"podsOutside": 2}})");
   facts.own_pods["rempart-2"] = "frankfurt-1";

@@ -129,7 +129,7 @@ TEST(StatusCommand, OneCauseIsNamedOnceWithItsNextCommand) {
       Json::parse(R"([{"rule": "RP-101", "count": 1}, {"rule": "RP-303", "count": 2}])");
   StatusDeps deps = DepsOf(violated.regions);
   deps.facts = [&](const std::string&) { return violated; };
-  expect(deps, "RP-101 (1), RP-303 (2)", "kubectl rempart enforce france --dry-run");
+  expect(deps, "RP-303 (2), RP-101 (1)", "kubectl rempart enforce france --dry-run");
 }
 
 TEST(StatusCommand, PrintsByName) {

@@ -64,7 +64,7 @@ def flag_paragraphs(name: str, sections: Sections, listed: dict[str, list[Item]]
         if len(shared) < FEWEST_SHARED:
             break
         own = [flag for flag in own if flag not in shared]
-        references.append(f"Flags as for {link(other, other)}: {codes([parse_term(flag.term).names[-1] for flag in shared])}.")
+        references.append(f"Flags as for {link(other, other)}: {codes([name for flag in shared for name in parse_term(flag.term).names])}.")
     listed[name] = own
     return items_table("flag", own) + references
 

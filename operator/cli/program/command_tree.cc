@@ -62,16 +62,13 @@ CommandResult DescribeParseError(const CLI::App& root, const CLI::ParseError& er
   return Unusable(fmt::format("{}{}\nSee `{}--help`.", error.what(), fix, command));
 }
 
-// A command's own -n and -A can contradict each other, or those that stand before the command.
+// A command's own -n can contradict the one before the command. -A overrides both, as in kubectl.
 std::optional<std::string> FindContradiction(const CLI::App& command, const GlobalFlags& flags) {
   const CLI::Option* own = command.get_option_no_throw("--namespace");
   if (own == nullptr) return std::nullopt;
   const std::string ns = own->empty() ? flags.ns : own->results().back();
   if (!flags.ns.empty() && ns != flags.ns)
     return fmt::format("-n {} and -n {} contradict each other: give one", flags.ns, ns);
-  const CLI::Option* all = command.get_option_no_throw("--all-namespaces");
-  if (!ns.empty() && all != nullptr && (flags.all_namespaces || (!all->empty() && all->as<bool>())))
-    return "-n and -A contradict each other: give one";
   return std::nullopt;
 }
 

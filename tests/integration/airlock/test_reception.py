@@ -310,7 +310,7 @@ def test_only_an_intact_archive_is_imported(chain: SupplyChain) -> None:
     refused(whole[:500_000] + b"flipped!" + whole[500_008:], "tampered")
     refused(with_entry("../escaped"), "points outside")
     refused(with_entry("link", tarfile.SYMTYPE), "not a regular file")
-    refused(with_entry("index.json"), "twice")
+    refused(with_entry("index.json"), "is duplicated")
     has(chain.run("receiver", "rempart-airlock", "import", "--airlock", "gap", "gap.tar"), "gap-2.1.0 created")
     has(chain.run("receiver", "rempart-airlock", "import", "--airlock", "gap", "gap.tar"), "exists")
     chain.wait_for("gap-2.1.0", "Evaluated", "Missing", "vulnerability report")

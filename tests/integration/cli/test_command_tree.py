@@ -69,6 +69,7 @@ def test_commands_take_kubectls_spellings(commands: dict[str, str], work: Path) 
         words = examples(name, commands[name])[0]
         if flag in words:
             del words[words.index(flag):words.index(flag) + (1 if flag == "--dry-run" else 2)]
+        words += ["--accept=CVE-1"] if flag == "--accept-for" else []
         return PARSER_ERROR not in plugin(*words, f"{flag}={value}", cwd=work, status=None).stderr
 
     for name, text in commands.items():
@@ -90,8 +91,7 @@ def test_flags_that_contradict_each_other_are_refused(commands: dict[str, str], 
             assert "contradict" in plugin("-n", "a", *words, "-n=b", cwd=work, status=2).stderr, name
             assert "contradict" not in plugin("-n=a", *words, "-n", "a", cwd=work, status=None).stderr, name
         if "-A,--all-namespaces" in text:
-            assert "contradict" in plugin(*words, "-n", "a", "-A", cwd=work, status=2).stderr, name
-            assert "contradict" in plugin("-A", *words, "-n", "a", cwd=work, status=2).stderr, name
+            assert "contradict" not in plugin(*words, "-n", "a", "-A", cwd=work, status=2).stderr, name  # as in kubectl
     assert "excludes" in plugin("release", "approve", "web", "--key=k", "--skip-chart-review", "-f", "values.yaml", status=2).stderr
     assert "--accept-for requires --accept" in plugin("release", "approve", "web", "--key=k", "--accept-for=7d", status=2).stderr
 

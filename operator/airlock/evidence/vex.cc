@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -97,17 +98,30 @@ VexMatch VexIndex::Match(const VexStatement& statement, const Finding& finding, 
   return best;
 }
 
+void VexIndex::AddAliases(std::vector<std::string>& ids) const {
+  std::set<std::string> aliases;
+  for (const std::string& id : ids)
+    for (auto [it, end] = by_vulnerability_.equal_range(id); it != end; ++it)
+      if (it->second->dismisses) aliases.insert(it->second->vulnerabilities.begin(), it->second->vulnerabilities.end());
+  for (const std::string& id : ids) aliases.erase(id);
+  ids.insert(ids.end(), aliases.begin(), aliases.end());
+}
+
 VexVerdict VexIndex::Find(const Finding& finding, const VexSubject& subject) const {
   using enum VexMatch::Level;
   std::vector<std::string> ids = finding.aliases;
   ids.push_back(finding.id);
+  const std::size_t own_ids = ids.size();
+  AddAliases(ids);
   // If two statements have the same time, the one that keeps the finding wins.
   const auto rank = [](const VexStatement& one) { return std::tuple(one.time, !one.dismisses); };
   const VexStatement* latest = nullptr;
   std::optional<VexMatch> nearest;  // of the dismissals
-  for (const std::string& id : ids) {
-    for (auto [it, end] = by_vulnerability_.equal_range(id); it != end; ++it) {
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    for (auto [it, end] = by_vulnerability_.equal_range(ids[i]); it != end; ++it) {
       const VexStatement& statement = *it->second;
+      // An advisory can cover several vulnerabilities, so its name may restore a finding, but never dismisses one.
+      if (i >= own_ids && statement.dismisses) continue;
       VexMatch match = Match(statement, finding, subject);
       if (match.level >= (statement.dismisses ? kCertain : kPossible) &&
           (latest == nullptr || rank(statement) > rank(*latest)))

@@ -29,6 +29,8 @@ class VexIndex {
   VexVerdict Find(const Finding& finding, const VexSubject& subject) const;
 
  private:
+  // Appends the other names under which these vulnerabilities were dismissed.
+  void AddAliases(std::vector<std::string>& ids) const;
   VexMatch Match(const VexStatement& statement, const Finding& finding, const VexSubject& subject) const;
 
   WallTime latest_;

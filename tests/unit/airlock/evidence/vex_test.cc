@@ -60,6 +60,20 @@ TEST(VexIndex, DismissesOnlyForThisBuildAndSaysWhyNot) {
   for (const auto& [product, words] : rows) EXPECT_THAT(Verdict({Said("fixed", product)}), HasSubstr(words)) << product;
 }
 
+TEST(VexIndex, AnAliasOfAnEarlierDismissalRestoresAFindingAndNeverDismissesOne) {
+  const auto about = [](const char* status, WallTime at, const Json& vulnerability) {
+    Json statement = Said(status, "pkg:oci/web", at);
+    statement["vulnerability"] = vulnerability;
+    return statement;
+  };
+  const Json advisory = {{"name", "DSA-1"}};
+  const Json earlier = about("not_affected", kNow - 2h, {{"name", "DSA-1"}, {"aliases", {"CVE-2099-1"}}});
+  EXPECT_EQ(Verdict({earlier, about("affected", kNow - 3h, advisory)}), "dismissed");
+  EXPECT_THAT(Verdict({earlier, about("affected", kNow - 1h, advisory)}), HasSubstr("a later statement says affected"));
+  EXPECT_NE(Verdict({earlier, about("affected", kNow - 1h, advisory), about("fixed", kNow, advisory)}), "dismissed");
+  EXPECT_EQ(Verdict({earlier, about("affected", kNow - 1h, {{"name", "DSA-2"}})}), "dismissed");
+}
+
 TEST(VexIndex, ALaterStatementRestoresAFindingIfItMayApply) {
   const Json earlier = Said("not_affected", "pkg:oci/web", kNow - 1h);
   for (const char* product :

@@ -68,6 +68,7 @@ class Identity:
     subject: str
     issuer: str = ISSUER
     source_repository: str = ""
+    github_repository: str = ""  # OWNER/NAME, which older certificates have instead
 
 
 @dataclass
@@ -131,6 +132,8 @@ class Sigstore:
                       extension(f"{FULCIO}.8", der(0x0C, who.issuer.encode()))]
         if who.source_repository:
             extensions.append(extension(f"{FULCIO}.12", der(0x0C, who.source_repository.encode())))
+        if who.github_repository:
+            extensions.append(extension(f"{FULCIO}.5", who.github_repository.encode()))
         when = (at * 1000).to_bytes(8)
         entry = b"\0\1" + sha256(self._public["authority"]) + sized(self._unsigned("leaf", der(0x30), at - 1, 600, extensions), 3)
         stamp = b"\0" + sha256(self._public["ct"]) + when + b"\0\0\4\3" + sized(self._sign("ct", b"\0\0" + when + entry + b"\0\0"))

@@ -17,7 +17,8 @@ namespace {
 
 // From Fulcio's docs/oid-info.md.
 constexpr const char *kOldIssuerOid = "1.3.6.1.4.1.57264.1.1", *kIssuerOid = "1.3.6.1.4.1.57264.1.8",
-                     *kSourceRepositoryOid = "1.3.6.1.4.1.57264.1.12";
+                     *kSourceRepositoryOid = "1.3.6.1.4.1.57264.1.12",
+                     *kOldGitHubRepositoryOid = "1.3.6.1.4.1.57264.1.5";
 
 std::string TextOfBytes(const unsigned char* bytes, std::size_t size) {
   return size == 0 ? std::string() : std::string(reinterpret_cast<const char*>(bytes), size);
@@ -185,6 +186,11 @@ Result<Identity> ReadIdentity(X509* leaf) {
   Identity identity{Utf8Extension(leaf, kIssuerOid), TextOfAsn1(static_cast<const ASN1_STRING*>(name)),
                     Utf8Extension(leaf, kSourceRepositoryOid)};
   if (identity.issuer.empty()) identity.issuer = RawExtension(leaf, kOldIssuerOid);
+  // Older certificates have only "OWNER/NAME", and only for GitHub Actions.
+  if (const std::string old = RawExtension(leaf, kOldGitHubRepositoryOid);
+      identity.source_repository.empty() && !old.empty() &&
+      (identity.issuer + "/").starts_with("https://token.actions.githubusercontent.com/"))
+    identity.source_repository = "https://github.com/" + old;
   return identity;
 }
 

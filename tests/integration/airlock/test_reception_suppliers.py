@@ -86,6 +86,29 @@ def test_keyless_release_rolls_out_and_cosign_agrees(chain: SupplyChain, cleanup
     assert digest.replace(":", "-") not in chain.run("supplier", "crane", "ls", repository).split(), "only the referrers API lists the bundles"
 
 
+def test_older_certificate_names_its_github_repository(chain: SupplyChain, cleanup: ExitStack) -> None:
+    name, registry, sigstore = "older-fulcio", cleanup.enter_context(ReferrersRegistry()), Sigstore(chain.folder / "sigstore")
+    repository, digest, github = f"{registry.host}/acme/{name}", chain.push(name), "https://token.actions.githubusercontent.com"
+    chain.copy_to(registry.host, name, digest, "2.0.0")
+
+    def sign(of: str) -> None:
+        attach(Repository(repository), digest, sigstore.sign(simple_signing(repository, digest), Identity(WORKFLOW, github, github_repository=of), False))
+
+    def keyless(spec: Object) -> None:
+        identity = {"issuer": github, "subject": WORKFLOW, "sourceRepository": "https://github.com/acme/web"}
+        spec["source"]["registry"] = {"host": registry.host}
+        spec |= {"sigstore": {"trustedRoot": sigstore.trusted_root()}, "signatures": [{"name": "ci", "keyless": identity, "repositories": ["**"]}]}
+
+    sign("mallory/web")
+    chain.declare(name, change=keyless)
+    chain.wait_for(f"{name}-2.0.0", "Evaluated", "NotSigned", "https://github.com/mallory/web")
+    sign("acme/web")
+    chain.wait_for(f"{name}-2.0.0", "Evaluated", "Passed")
+    chain.run("approver", "cosign", "verify", "--trusted-root", chain.write(sigstore.trusted_root()), "--certificate-identity", WORKFLOW,
+              "--certificate-oidc-issuer", github, "--certificate-github-workflow-repository", "acme/web", "--new-bundle-format=false",
+              f"{repository}@{digest}")
+
+
 def test_quarantine_and_region_may_have_the_referrers_api(chain: SupplyChain, cleanup: ExitStack) -> None:
     quarantine, region = (cleanup.enter_context(ReferrersRegistry()) for _ in range(2))
     digest = signed(chain, "listed")

@@ -15,6 +15,7 @@
 #include "operator/cli/rules/region_file.h"
 #include "operator/crds/object_reader.h"
 #include "src/base/clock.h"
+#include "src/base/encoding.h"
 #include "src/crypto/pem_text.h"
 #include "src/manifest/for_each_object.h"
 
@@ -37,7 +38,7 @@ std::string WithoutScheme(std::string_view address) {
 Result<NamedKey> ReadPublicKey(const std::string& file, const InitDeps& deps) {
   const auto content = deps.read(file, crypto::kMaxPublicKeyFile);
   if (!content) return Fail(content.error());
-  if (content->contains("PRIVATE KEY"))
+  if (ToUtf8(*content).contains("PRIVATE KEY"))
     return Fail(Error::Invalid(
         file + " has a private key: give the public one, as `kubectl rempart keygen` prints it, or cosign.pub"));
   auto parsed = crypto::PublicKeyIn(*content);

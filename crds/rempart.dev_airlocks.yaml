@@ -606,17 +606,17 @@ spec:
                 - trustedRoot
                 type: object
               source:
-                description: What the receiver copies into the quarantine. Needs `quarantine`. A change keeps approvals valid, unless it changes how a chart is rendered for review. See docs/airlock-reception.md.
+                description: The channels, and where the receiver gets them. A change keeps approvals valid, unless it changes `onFailure` or how a chart is rendered. See docs/airlock-reception.md.
                 properties:
                   channels:
-                    description: The channels to receive. A release of a channel consists of the same version of each of its images.
+                    description: The channels, each with its images and its chart. Without a quarantine, nothing is received.
                     items:
                       properties:
                         chart:
                           description: The Helm chart of each release. Its tags are the channel's versions. See docs/airlock-chart-review.md.
                           properties:
                             apiVersions:
-                              description: Further APIs that the chart sees in `.Capabilities`, such as `monitoring.coreos.com/v1`.
+                              description: APIs that the review adds to the cluster's own in `.Capabilities`, such as `monitoring.coreos.com/v1`.
                               items:
                                 maxLength: 320
                                 pattern: ^[a-z0-9][A-Za-z0-9./-]*$
@@ -625,7 +625,7 @@ spec:
                               type: array
                               x-kubernetes-list-type: set
                             releaseName:
-                              description: 'The Helm release name that approvers render the chart with. Default: the chart''s name.'
+                              description: 'The Helm release name for the review and for `release deploy`. Default: the chart''s name.'
                               maxLength: 53
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                               type: string
@@ -636,7 +636,7 @@ spec:
                               pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
                               type: string
                             values:
-                              description: The Helm values that approvers render the chart with. A change needs new approvals.
+                              description: The Helm values that approvers render the chart with. If the images have `values`, every namespace gets these too, so put no secret here. A change needs new approvals.
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                           required:
@@ -659,16 +659,26 @@ spec:
                                 pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
                                 type: string
                               tagFrom:
-                                description: 'With a chart, whether the image''s tag is the chart''s `version` or its `appVersion`. Default: `version`.'
+                                description: 'With a chart, whether the image''s tag is the chart''s `version`, its `appVersion`, or stands in its `values`. Default: `values` if the image has that field, or else `version`.'
                                 enum:
                                 - version
                                 - appVersion
+                                - values
                                 type: string
                               tagPattern:
                                 description: Replaces the channel's `tagPattern` for this image.
                                 maxLength: 512
                                 minLength: 1
                                 type: string
+                              values:
+                                additionalProperties:
+                                  maxLength: 253
+                                  pattern: ^([-\w./:@]*\{(registry|repository|tag|digest|sha256)\})+[-\w./:@]*$
+                                  type: string
+                                description: 'Where the image stands in the chart''s values, such as `image.tag: "{tag}@{digest}"`. The other placeholders are `{registry}`, `{repository}` and `{sha256}`. `kubectl rempart release channel` proposes it. A change needs new approvals.'
+                                maxProperties: 32
+                                minProperties: 1
+                                type: object
                             required:
                             - name
                             - repository
@@ -684,6 +694,12 @@ spec:
                           maxLength: 63
                           minLength: 1
                           pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                          type: string
+                        onFailure:
+                          description: 'What happens if one of its releases fails, unless the Release sets `spec.onFailure`. A change needs new approvals. Default: `RollBack`.'
+                          enum:
+                          - RollBack
+                          - Stop
                           type: string
                         tagPattern:
                           description: 'A regular expression (RE2) that matches whole tags, such as `(\d+\.\d+)-alpine`. Its first group is the version, and an optional second group is a revision number. See docs/airlock-reception.md#tag-patterns. Default: tags like `2.4.1` and `v2.4.1`.'
@@ -711,7 +727,7 @@ spec:
                     pattern: ^([0-9]{1,5}(\.[0-9]{1,3})?(ms|s|m|h)){1,4}$
                     type: string
                   registry:
-                    description: The supplier's registry. Omit it if releases arrive only in archives (air gap).
+                    description: The supplier's registry. Needs `quarantine`. Omit it if releases arrive only in archives (air gap).
                     properties:
                       ca:
                         description: 'CA certificates in PEM that verify the registry''s certificate. Default: the system''s CAs.'
@@ -1047,9 +1063,9 @@ spec:
             type: object
             x-kubernetes-validations:
             - fieldPath: .quarantine
-              message: is needed for source and evidence; name a registry that nodes cannot pull from
+              message: is needed for source.registry and evidence; name a registry that nodes cannot pull from
               reason: FieldValueRequired
-              rule: has(self.quarantine) || !(has(self.source) || has(self.evidence))
+              rule: has(self.quarantine) || !((has(self.source) && has(self.source.registry)) || has(self.evidence))
             - fieldPath: .quarantine.registry.prefix
               message: is needed if the quarantine is in the region's own registry; name a project that nodes cannot pull from
               reason: FieldValueRequired

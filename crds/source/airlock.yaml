@@ -43,10 +43,10 @@ spec:
             type: object
             required: [region, registry, signatures, approvals, waves]
             x-kubernetes-validations:
-            - rule: has(self.quarantine) || !(has(self.source) || has(self.evidence))
+            - rule: has(self.quarantine) || !((has(self.source) && has(self.source.registry)) || has(self.evidence))
               fieldPath: .quarantine
               reason: FieldValueRequired
-              message: is needed for source and evidence; name a registry that nodes cannot pull from
+              message: is needed for source.registry and evidence; name a registry that nodes cannot pull from
             - rule: "!has(self.quarantine) || has(self.quarantine.registry.prefix) || self.quarantine.registry.host != self.registry.host"
               fieldPath: .quarantine.registry.prefix
               reason: FieldValueRequired
@@ -84,20 +84,20 @@ spec:
                     maxLength: 65536
               source:
                 description: >-
-                  What the receiver copies into the quarantine. Needs `quarantine`. A change keeps approvals valid, unless it
-                  changes how a chart is rendered for review. See docs/airlock-reception.md.
+                  The channels, and where the receiver gets them. A change keeps approvals valid, unless it changes `onFailure`
+                  or how a chart is rendered. See docs/airlock-reception.md.
                 type: object
                 required: [channels]
                 properties:
                   registry:
-                    description: The supplier's registry. Omit it if releases arrive only in archives (air gap).
+                    description: The supplier's registry. Needs `quarantine`. Omit it if releases arrive only in archives (air gap).
                     $from: registry_address
                   every:
                     description: >-
                       How often the supplier's registry is polled. Default: `10m`.
                     $from: duration
                   channels:
-                    description: The channels to receive. A release of a channel consists of the same version of each of its images.
+                    description: The channels, each with its images and its chart. Without a quarantine, nothing is received.
                     type: array
                     minItems: 1
                     maxItems: 100
@@ -123,6 +123,12 @@ spec:
                             the version, and an optional second group is a revision number. See
                             docs/airlock-reception.md#tag-patterns. Default: tags like `2.4.1` and `v2.4.1`.
                           $from: tag_pattern
+                        onFailure:
+                          description: >-
+                            What happens if one of its releases fails, unless the Release sets `spec.onFailure`. A change needs
+                            new approvals. Default: `RollBack`.
+                          type: string
+                          enum: [RollBack, Stop]
                         chart:
                           description: >-
                             The Helm chart of each release. Its tags are the channel's versions. See docs/airlock-chart-review.md.
@@ -133,17 +139,20 @@ spec:
                               description: The chart's repository, without the registry's host, such as `acme/charts/web`.
                               $from: repository
                             values:
-                              description: The Helm values that approvers render the chart with. A change needs new approvals.
+                              description: >-
+                                The Helm values that approvers render the chart with. If the images have `values`, every
+                                namespace gets these too, so put no secret here. A change needs new approvals.
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             releaseName:
                               description: >-
-                                The Helm release name that approvers render the chart with. Default: the chart's name.
+                                The Helm release name for the review and for `release deploy`. Default: the chart's name.
                               type: string
                               maxLength: 53
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                             apiVersions:
-                              description: Further APIs that the chart sees in `.Capabilities`, such as `monitoring.coreos.com/v1`.
+                              description: >-
+                                APIs that the review adds to the cluster's own in `.Capabilities`, such as `monitoring.coreos.com/v1`.
                               type: array
                               maxItems: 100
                               x-kubernetes-list-type: set
@@ -170,10 +179,22 @@ spec:
                                 $from: tag_pattern
                               tagFrom:
                                 description: >-
-                                  With a chart, whether the image's tag is the chart's `version` or its `appVersion`. Default:
-                                  `version`.
+                                  With a chart, whether the image's tag is the chart's `version`, its `appVersion`, or stands in
+                                  its `values`. Default: `values` if the image has that field, or else `version`.
                                 type: string
-                                enum: [version, appVersion]
+                                enum: [version, appVersion, values]
+                              values:
+                                description: >-
+                                  Where the image stands in the chart's values, such as `image.tag: "{tag}@{digest}"`. The other
+                                  placeholders are `{registry}`, `{repository}` and `{sha256}`. `kubectl rempart release channel`
+                                  proposes it. A change needs new approvals.
+                                type: object
+                                minProperties: 1
+                                maxProperties: 32
+                                additionalProperties:
+                                  type: string
+                                  maxLength: 253
+                                  pattern: '^([-\w./:@]*\{(registry|repository|tag|digest|sha256)\})+[-\w./:@]*$'
               quarantine:
                 description: >-
                   Where releases wait until they are approved. With a quarantine, a release is evaluated there, and rolls out only

@@ -136,6 +136,27 @@ spec:
                     description: >-
                       Also rolls out outside maintenance windows. Default: `false`.
                     type: boolean
+              onFailure:
+                description: >-
+                  `Stop` ends a failed rollout without a rollback, for a release that migrates data. Approvers sign this field, so
+                  a change needs new approvals. See docs/airlock-rollback.md. Default: the channel's `onFailure`.
+                type: string
+                enum: [RollBack, Stop]
+              rollback:
+                description: Controls a rollback of this release. See docs/airlock-rollback.md.
+                type: object
+                properties:
+                  except:
+                    description: >-
+                      Namespaces that keep the release, or get it again, if their wave had started. `release forward` adds one.
+                    type: array
+                    maxItems: 1000
+                    x-kubernetes-list-type: set
+                    items: {type: string, maxLength: 63, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'}
+                  force:
+                    description: >-
+                      Goes on with a rollback that has broken workloads. It still deletes no claim or CRD. Default: `false`.
+                    type: boolean
               paused:
                 description: >-
                   Pauses the rollout: no more workloads are updated. Default: `false`.
@@ -255,6 +276,18 @@ spec:
                 x-kubernetes-list-type: set
                 items: {type: string}
               approvals: {$from: approval_records}
+              approved:
+                description: >-
+                  The terms that were last approved. The release is installed with them, also after the Airlock has changed.
+                type: object
+                properties:
+                  onFailure: {description: What happens if a wave fails., type: string, enum: [RollBack, Stop]}
+                  releaseName: {description: "The Helm release's default name.", type: string, maxLength: 63}
+                  values: {description: "The channel's `chart.values`, as JSON.", type: string}
+                  imageValues:
+                    description: The values that set the images, by path.
+                    type: object
+                    additionalProperties: {type: string}
               since: {type: string, format: date-time, description: When the release entered its current state.}
               keys:
                 description: Which key verified each image.

@@ -165,6 +165,10 @@ void AirlockReconciler::ReconcileChannel(const std::string& channel, const Chann
   for (const Follower& follower : followers) {
     // A rollback waits too. A new workload gets a release, since it has no pod to lose.
     const std::string& release = frozen && !follower.runs.empty() ? follower.runs : plan.give.at(follower.key);
+    if (!follower.leaves_bad_pods)
+      memory_.repairs.Forget(follower.key);
+    else if (memory_.repairs.Set(follower.key, follower.runs))
+      listeners_.assigned(follower.key);
     if (unwritten.contains(release) || unwritten.contains(follower.runs) ||
         !memory_.assignments.Set(follower.key, release))
       continue;
@@ -189,6 +193,13 @@ Candidate AirlockReconciler::MakeCandidate(const ReleaseRecord& record, const Pa
   Candidate candidate{record.name(),  release.version,          admitted,        release.paused,
                       aborted,        release.attempt,          record.progress, external_.AnswersOf(record.name()),
                       release.urgent, release.chart.has_value()};
+  candidate.created = release.meta.created;
+  candidate.stops_on_failure = record.terms && record.terms->stops_on_failure;
+  candidate.forces_rollback = release.forces_rollback;
+  candidate.forward = release.forward;
+  for (const api::ReleaseImage& image : release.images)
+    if (admitted && !AnyProven(memory_.stores.ReleasedWith(image.digest)))
+      candidate.changed_images.push_back(image.name);
   if (!record.restored) return candidate;
   candidate.before = {.state = State::kRolledOut,
                       .attempt = release.attempt,
@@ -212,7 +223,8 @@ bool AirlockReconciler::WriteRelease(ReleaseRecord& record, const ChannelPlan& p
                      .language = pass.language,
                      .outdated = outdated,
                      .airlock = &pass.airlock,
-                     .in_quarantine = record.in_quarantine};
+                     .in_quarantine = record.in_quarantine,
+                     .terms = record.terms};
   if (record.stays_out)
     facts.progress.message =
         api::Say(pass.language,

@@ -7,6 +7,7 @@
 
 #include "operator/airlock/release/admission.h"
 #include "operator/airlock/release/quarantine.h"
+#include "operator/airlock/release/terms.h"
 #include "operator/airlock/rollout/version.h"
 #include "operator/api/conditions.h"
 #include "src/base/json_members.h"
@@ -100,6 +101,8 @@ void Catalog::Evaluate(ReleaseRecord& record, WallTime now) const {
     record.stays_out = true;
   }
   record.in_quarantine = !record.restored && IsInQuarantine(release, airlock);
+  record.terms = record.approval.enough && !HasEnded(release) ? CurrentTerms(release, airlock) : release.approved;
+  if (!release.approved && record.terms == api::ReleaseTerms()) record.terms.reset();
 }
 
 void Catalog::ApplyRestore(const Restore& restore, ReleaseRecord& record) const {
@@ -180,7 +183,13 @@ bool Catalog::IsInHistory(const ReleaseRecord& record) const {
 
 ChannelRecords SelectLive(const ChannelRecords& records, const std::vector<Follower>& followers) {
   std::set<std::string_view> used;
-  for (const Follower& follower : followers) used.insert({follower.runs, follower.given});
+  std::set<std::string_view> left;
+  bool after_restart = false;
+  for (const Follower& follower : followers) {
+    used.insert({follower.runs, follower.given});
+    if (!follower.came_from.empty()) left.insert(follower.came_from);
+    after_restart = after_restart || follower.came_from_unknown;
+  }
   ChannelRecords live;
   int targets = 2;  // the proven release and the one before it; more for workloads that failed with these
   for (ReleaseRecord* record : records) {
@@ -188,8 +197,17 @@ ChannelRecords SelectLive(const ChannelRecords& records, const std::vector<Follo
     const bool target = targets > 0 && IsProven(*record->release);
     if (target && (targets > 1 || !record->has_failures)) --targets;
     const bool moves = !IsFinal(state) && (state != State::kPending || record->approval.enough);
-    if (target || moves || !record->settled || record->release->meta.deleting || used.contains(record->name()) ||
-        (IsWithdrawn(state) && record->has_stragglers))
+    const bool is_watched = !record->progress.rollback_problem.reason.empty() ||
+                            ((IsWithdrawn(state) || record->has_failures) &&
+                             (left.contains(record->name()) || (after_restart && targets == 2)));
+    // A newer release's rollback passes it, and must know of the claims that it created, and of its exceptions.
+    const api::Release& release = *record->release;
+    const bool has_run = !release.started_waves.empty() || release.attempt > 1;
+    const bool holds =
+        targets > 0 && has_run &&
+        (release.chart || !release.forward.empty() || (record->terms && record->terms->stops_on_failure));
+    if (target || moves || is_watched || holds || !record->settled || record->release->meta.deleting ||
+        used.contains(record->name()) || (IsWithdrawn(state) && record->has_stragglers))
       live.push_back(record);
   }
   return live;

@@ -24,7 +24,8 @@ struct ReleaseRecord {
   std::vector<api::ReleaseApprovalPtr> approvals;
   Verification verification;
   Approval approval;
-  Progress progress;  // as its status has it
+  std::optional<api::ReleaseTerms> terms;  // as last approved
+  Progress progress;                       // as its status has it
   HistoryEntry entry;
   bool restored = false;       // approvers signed that it had rolled out, and its status does not say so yet
   bool in_quarantine = false;  // see IsInQuarantine

@@ -50,17 +50,27 @@ void EnqueueAirlocks(const cache::Services& services, Memory& memory, const kube
   for (auto& children : caches.children) {
     children->AddListener([&caches, all, follower](const auto& before, const auto& after) {
       follower(caches.workloads.Get(Changed(before, after).meta.key));
-      if ((before && before->subscription) || (after && after->subscription)) all();
+      if (MayFollow(caches, before) || MayFollow(caches, after)) all();
     });
   }
   caches.pods.AddListener([&caches, all, follower](const auto& before, const auto& after) {
     const api::Pod& pod = Changed(before, after);
     if (!pod.workload.empty()) follower(caches.workloads.Get({pod.meta.key.ns, pod.workload}));
-    if (!pod.owner.empty() && FindPlain(caches, {pod.meta.key.ns, pod.owner})) all();
+    if (pod.owner.get().starts_with("helm/")
+            ? caches.HasSubscribers(pod.meta.key.ns)
+            : !pod.owner.empty() && MayFollow(caches, FindChild(caches, {pod.meta.key.ns, pod.owner})))
+      all();
+  });
+  for (auto* data : {&memory.helm.claims, &memory.helm.definitions})
+    data->AddListener([&caches, all](const auto& before, const auto& after) {
+      if ((!before || !after) && caches.HasSubscribers(Changed(before, after).release.ns)) all();
+    });
+  memory.helm.flux_releases.AddListener([all](const auto& before, const auto& after) {
+    if (!before || !after || before->install != after->install) all();
   });
   for (auto* maps : {&memory.stores.config_maps, &memory.stores.variables})
     maps->AddListener([all](const auto& before, const auto& after) {
-      if (!before || !after || before->namespaces != after->namespaces) all();
+      if (!before || !after || before->namespaces != after->namespaces || before->installs != after->installs) all();
     });
   cache::OnNamespaceLabels(caches, [all](const auto&, const auto&) { all(); });
   // For the condition WavesEnforced.
@@ -97,8 +107,8 @@ void WatchUsers(cache::Caches& caches, const Stores& stores, const kube::Waker& 
 
 void EnqueuePlainFollowers(cache::Caches& caches, const kube::Waker& follower) {
   for (auto& children : caches.children) {
-    children->AddListener([follower](const auto& before, const auto& after) {
-      const bool was = before && before->subscription, is = after && after->subscription;
+    children->AddListener([&caches, follower](const auto& before, const auto& after) {
+      const bool was = MayFollow(caches, before), is = MayFollow(caches, after);
       // After the airlock: the owner may have written the images of a release that has reached the wave.
       if (was || is) follower.After(2 * kSettles, PlainKey(Changed(before, after)));
     });
@@ -135,7 +145,7 @@ void EnqueueWorkloads(const cache::Caches& caches, Memory& memory, const kube::W
 void NotifyAdmissionPolicies(const cache::Services& services, Memory& memory) {
   memory.stores.releases.AddListener([&signals = services.signals](const auto& before, const auto& after) {
     const auto terms = [](const api::Release& r) {
-      return std::tie(r.meta.uid, r.released_into, r.state, r.started_waves, r.aborted, r.attempt);
+      return std::tie(r.meta.uid, r.released_into, r.state, r.started_waves, r.aborted, r.attempt, r.forward);
     };
     if (before && after && terms(*before) == terms(*after)) return;
     for (const auto& one : {before, after})
@@ -189,6 +199,10 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
                        {.field_selector = "metadata.name=" + std::string(api::kImagesConfigMap), .optional = true});
   services.watches.Add(api::kConfigMaps, memory.stores.variables,
                        {.field_selector = "metadata.name=" + std::string(api::kVariablesConfigMap), .optional = true});
+  services.watches.Add(api::kClaims, memory.helm.claims, {.optional = true, .label_selector = api::kManagedByHelm});
+  services.watches.Add(api::kDefinitions, memory.helm.definitions,
+                       {.optional = true, .label_selector = api::kManagedByHelm});
+  services.watches.Add(api::kFluxReleases, memory.helm.flux_releases, {.optional = true, .is_add_on = true});
   const cache::ControllerOptions needs{
       .needs = {&memory.stores.airlocks, &memory.stores.releases, &memory.stores.approvals}};
   enqueue_airlock_ = services.AddController("airlock", airlocks_, needs);

@@ -7,6 +7,10 @@
 #include <tuple>
 
 #include "operator/airlock/release/membership.h"
+#include "operator/airlock/release/terms.h"
+#include "operator/airlock/rollout/version.h"
+#include "operator/airlock/rollout/wave_progress.h"
+#include "src/base/json_members.h"
 #include "src/kube/apply.h"
 #include "src/manifest/write_yaml.h"
 
@@ -22,9 +26,27 @@ std::string VariablePart(std::string_view name) {
   return part + "_";
 }
 
+std::string ChannelKey(const api::Release& release) {
+  return release.airlock.substr(0, kMaxAirlockInKey) + "." + release.channel;
+}
+
+// Most charts render "{repository}:{tag}", and have no value for a digest.
+Json UsualImageValues(const api::ReleaseImage& image, const std::string& registry) {
+  const std::string whole = registry + "/" + image.ref();
+  const std::size_t colon = whole.rfind(':');
+  return {{"image", {{"repository", whole.substr(0, colon)}, {"tag", whole.substr(colon + 1)}}}};
+}
+
+Json CompleteValues(const api::ReleaseTerms& terms, const Json& images) {
+  Json values = ParseJson(terms.values).value_or(Json::object());
+  MergeValues(values, images);
+  return values;
+}
+
 }  // namespace
 
-kube::Labels ImageVariables(const api::Release& release, const std::string& registry, const std::string& ns) {
+kube::Labels ImageVariables(const api::Release& release, const api::Airlock& airlock, const std::string& ns) {
+  const std::string& registry = airlock.registry;
   std::string prefix =
       (ns.empty() ? "" : VariablePart(ns)) + VariablePart(release.airlock) + VariablePart(release.channel);
   if (prefix.front() <= '9') prefix.insert(0, "_");
@@ -38,27 +60,66 @@ kube::Labels ImageVariables(const api::Release& release, const std::string& regi
     else
       data[key + "image"] = registry + "/" + image.ref();
   }
+  if (const api::ReleaseTerms terms = TermsToInstall(release, airlock); !terms.image_values.empty())
+    data[prefix + "values"] = CompactJson(CompleteValues(terms, NestImageValues(terms.image_values, registry)));
   std::erase_if(data, [](const auto& one) { return one.first.size() > kMaxConfigMapKey; });
   return data;
 }
 
-kube::Labels ImageValues(const api::Release& release, const std::string& registry) {
-  const std::string channel = release.airlock.substr(0, kMaxAirlockInKey) + "." + release.channel;
+kube::Labels ImageValues(const api::Release& release, const api::Airlock& airlock) {
+  const std::string &registry = airlock.registry, channel = ChannelKey(release);
+  const auto yaml = [](const Json& values) { return manifest::YamlBlock(values) + "\n"; };
   kube::Labels data = {{channel + ".version", release.version}};
   Json all;
   for (const api::ReleaseImage& image : release.images) {
-    const std::string key = channel + "." + image.name, whole = registry + "/" + image.ref();
-    all["images"][image.name] = data[key + ".image"] = whole;
+    const std::string key = channel + "." + image.name;
+    all["images"][image.name] = data[key + ".image"] = registry + "/" + image.ref();
     data[key + ".digest"] = image.digest;
-    // Most charts render "{repository}:{tag}", and have no value for a digest.
-    const std::size_t colon = whole.rfind(':');
-    data[key + ".yaml"] =
-        manifest::YamlBlock({{"image", {{"repository", whole.substr(0, colon)}, {"tag", whole.substr(colon + 1)}}}}) +
-        "\n";
+    data[key + ".yaml"] = yaml(UsualImageValues(image, registry));
   }
-  data[channel + ".yaml"] = manifest::YamlBlock(all) + "\n";
-  if (release.chart) data[channel + ".chart"] = "oci://" + registry + "/" + release.chart->ref();
+  data[channel + ".yaml"] = yaml(all);
+  if (!release.chart) return data;
+  const api::ReleaseTerms terms = TermsToInstall(release, airlock);
+  const Json images = !terms.image_values.empty()  ? NestImageValues(terms.image_values, registry)
+                      : release.images.size() == 1 ? UsualImageValues(release.images.front(), registry)
+                                                   : all;
+  data[channel + ".chart"] = "oci://" + registry + "/" + release.chart->ref();
+  data[channel + ".release"] = release.meta.key.name;
+  data[channel + ".attempt"] = std::to_string(release.attempt);
+  data[channel + ".helm-release"] = terms.helm_release;
+  data[channel + ".image-values"] = yaml(images);
+  data[channel + ".values"] = yaml(CompleteValues(terms, images));
   return data;
+}
+
+void DueImages::Describe(const api::Airlock& airlock, const std::vector<Follower>& followers, const ChannelPlan& plan,
+                         ByNamespace& due) const {
+  const auto has_failed = [](State state) { return IsWithdrawn(state) || state == State::kStopped; };
+  std::map<std::string, std::size_t> contents;  // by release
+  std::string failed_version;
+  for (const auto& [name, progress] : plan.releases) {
+    const auto release = stores_.releases.Get({"", name});
+    if (!release) continue;
+    if (release->chart)
+      contents[name] = std::hash<std::string>()(
+          fmt::format("{} {}", release->attempt, CompactJson(TermsJson(TermsToInstall(*release, airlock)))));
+    if (has_failed(progress.state) && (failed_version.empty() || CompareVersions(release->version, failed_version) > 0))
+      failed_version = release->version;
+  }
+  for (auto& [ns, one] : due) {
+    const auto progress = plan.releases.find(one.release);
+    const State state = progress == plan.releases.end() ? State::kPending : progress->second.state;
+    if (!contents.contains(one.release)) continue;
+    one.state = has_failed(state) ? "Failed" : state == State::kRolledOut ? "RolledOut" : "RollingOut";
+    one.failed_version = failed_version;
+    one.contents = contents[one.release];
+  }
+  for (const Follower& follower : followers) {
+    const auto one = plan.held.contains(follower.key) ? due.find(follower.key.ns) : due.end();
+    if (one != due.end() && std::ranges::any_of(plan.releases.at(one->second.release).waves,
+                                                [&](const WaveProgress& wave) { return HasFailed(follower, wave); }))
+      one->second.state = "Failed";
+  }
 }
 
 std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const std::string& channel,
@@ -78,7 +139,8 @@ std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const st
     const std::string& given = plan.give.at(follower->key);
     due[ns] = {given.empty() && !follower->owner_writes ? plan.due[follower->wave] : given, true};
     // It waits for its turn in a rollback. After a restart the ConfigMap may be rolled back already.
-    if (const auto it = plan.releases.find(given); it != plan.releases.end() && IsWithdrawn(it->second.state))
+    if (const auto it = plan.releases.find(given);
+        it != plan.releases.end() && IsWithdrawn(it->second.state) && !plan.held.contains(follower->key))
       due[ns].release.clear();
   }
   const RegionNamespaces of_region(services_.caches, airlock.region);
@@ -93,11 +155,12 @@ std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const st
     subscribe(map->meta.key.ns);
     for (const std::string& ns : ListedBy(*map)) subscribe(readers.emplace(ns, map->meta.key.ns)->first);
   }
+  std::erase_if(due, [](const auto& one) { return one.second.release.empty(); });
+  Describe(airlock, followers, plan, due);
   const std::scoped_lock lock(mutex_);
   const std::pair key(airlock.meta.key.name, channel);
   ByNamespace& before = due_[key];
   std::vector<std::string> changed;
-  std::erase_if(due, [](const auto& one) { return one.second.release.empty(); });
   for (const auto& [ns, one] : due) {
     if (before[ns] == one) continue;
     changed.push_back(ns);
@@ -154,8 +217,10 @@ Status DueImages::Apply(const Target& target, const Due& due, kube::ReconcileCon
   const auto release = stores_.releases.Get({"", due.release});
   const auto airlock = release ? stores_.airlocks.Get({"", release->airlock}) : nullptr;
   if (!airlock || release->released_into.empty() || (!stored && (!due.create || !target.about.empty()))) return {};
-  const kube::Labels data = is_variables ? ImageVariables(*release, airlock->registry, target.about)
-                                         : ImageValues(*release, airlock->registry);
+  kube::Labels data = is_variables ? ImageVariables(*release, *airlock, target.about) : ImageValues(*release, *airlock);
+  if (!is_variables && release->chart)
+    data.insert(
+        {{ChannelKey(*release) + ".state", due.state}, {ChannelKey(*release) + ".failed-version", due.failed_version}});
   if (stored && std::ranges::includes(stored->data, data)) return {};
   // With this label, Flux upgrades at once instead of at its next interval.
   const Json labels = {{"reconcile.fluxcd.io/watch", "Enabled"}};

@@ -15,9 +15,9 @@
 namespace rempart::airlock {
 
 // The ConfigMaps' entries for a release, see docs/airlock-charts.md. Pure.
-kube::Labels ImageValues(const api::Release& release, const std::string& registry);
+kube::Labels ImageValues(const api::Release& release, const api::Airlock& airlock);
 // `ns` begins each name; "" for the ConfigMap's own namespace.
-kube::Labels ImageVariables(const api::Release& release, const std::string& registry, const std::string& ns);
+kube::Labels ImageVariables(const api::Release& release, const api::Airlock& airlock, const std::string& ns);
 
 // Its keys are {"", namespace}. Owned by AirlockControllers; thread-safe.
 class DueImages {
@@ -34,6 +34,9 @@ class DueImages {
   struct Due {
     std::string release;
     bool create = false;  // a plain workload follows the channel there; else the tenant created the ConfigMap
+    // For `release deploy`, whose user may not read Releases.
+    std::string state{}, failed_version{};
+    std::size_t contents = 0;  // changes with what else is written of the release
     bool operator==(const Due&) const = default;
   };
   using ByNamespace = std::map<std::string, Due>;
@@ -44,6 +47,8 @@ class DueImages {
 
   // Returns the other namespaces whose values the ConfigMap gets.
   std::vector<std::string> ListedBy(const ImagesConfigMap& map) const;
+  void Describe(const api::Airlock& airlock, const std::vector<Follower>& followers, const ChannelPlan& plan,
+                ByNamespace& due) const;
   std::vector<Due> DueIn(const std::string& ns);
   Status Apply(const Target& target, const Due& due, kube::ReconcileContext& context);
 

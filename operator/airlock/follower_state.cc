@@ -13,6 +13,9 @@ constexpr int kCrashesToFail = 3;
 constexpr Duration kShortestDeadline = std::chrono::minutes(1);
 // The kubelet reports a finished pod as unready first, and as succeeded only when its sidecars have stopped.
 constexpr Duration kTimeToReportSuccess = std::chrono::minutes(1);
+// Helm applies a chart's objects one by one, so a subchart's workload changes shortly before or after the one that
+// names the chart.
+constexpr Duration kTimeToApplyChart = std::chrono::seconds(30);
 
 bool RunsJobs(const api::Child& child) {
   return child.kind == api::ChildKind::kJob || child.kind == api::ChildKind::kCronJob;
@@ -99,8 +102,9 @@ void FollowerState::Observe(const FollowerObservation& observed, Follower& follo
     follower.moving = !follower.ready && pods.node_lost && pods.suspect == nullptr;
     TrackCause(observed, pods, follower);
     // A chart also sets volumes, resources and the service account, so it can be why pods do not start.
-    if (observed.has_new_chart && !follower.ready && !follower.arrived && !follower.changed &&
-        follower.obstacle != Obstacle::kPaused)
+    // Pods without a digest are not cached, so nothing else is known of them.
+    if (observed.has_new_chart && !follower.ready && (!follower.arrived || observed.digests.empty()) &&
+        !follower.changed && follower.obstacle != Obstacle::kPaused)
       follower.obstacle = Obstacle::kNone;
     TrackFailure(observed, pods, follower);
     if (RunsJobs(*child)) TrackJobs(observed, pods, follower);
@@ -109,6 +113,7 @@ void FollowerState::Observe(const FollowerObservation& observed, Follower& follo
     };
     runs_.job_ran = runs_.job_ran || child->complete || std::ranges::any_of(observed.pods, proves);
     follower.idle = RunsJobs(*child) ? !runs_.job_ran : pods.ready == 0;
+    follower.has_run = runs_.has_run = runs_.has_run || (!follower.idle && (follower.updated || !pods.others));
     template_hash_ = child->template_hash;
   }
   first_ = false;
@@ -142,7 +147,9 @@ void FollowerState::TrackAssignment(const FollowerObservation& observed, const P
 void FollowerState::TrackCause(const FollowerObservation& observed, const PodSummary& pods, Follower& follower) {
   const api::Child& child = *observed.child;
   const WallTime now = observed.now;
+  if (ready_) ready_until_ = now;
   if (!has_template_ || runs_.release != follower.runs) {
+    const bool was_ready = ready_ || (observed.has_new_chart && now < ready_until_ + kTimeToApplyChart);
     const bool was_crashing = now < runs_.last_crash + observed.fail_after && restarts_ >= kCrashesToFail;
     // After a restart: a rollout that changes no image of the release is somebody else's.
     const bool others_rollout = !follower.updated && !pods.others && pods.ready > 0;
@@ -152,10 +159,16 @@ void FollowerState::TrackCause(const FollowerObservation& observed, const PodSum
              .since = std::chrono::floor<std::chrono::seconds>(now),
              .unready_since = now,
              .generation = child.meta.generation,
-             .changed = first_ ? !existed_ || others_rollout : has_template_ && (!ready_ || was_crashing),
+             .changed = first_ ? !follower.added_by_chart && (!existed_ || others_rollout)
+                               : has_template_ && (!was_ready || was_crashing),
              .restarts_anyway = restarts_daily_ || failed_before,
-             .is_update = !runs_.release.empty()};
+             .is_update = !runs_.release.empty() || follower.added_by_chart};
     restarts_ = pods.restarts;
+  } else if (child.template_hash != template_hash_ && observed.has_new_chart &&
+             (observed.installing || now < runs_.since + kTimeToApplyChart)) {
+    runs_.generation = child.meta.generation;
+    runs_.unready_since = now;
+    follower.arrived = given_.arrived = follower.ReadyWith(given_.release);
   } else if (child.template_hash != template_hash_) {
     runs_.changed = runs_.edited = true;
     runs_.changed_until = now + observed.fail_after;

@@ -26,7 +26,8 @@ struct FollowerObservation {
   Duration fail_after;
   WallTime now;
   std::span<const std::shared_ptr<const api::Pod>> ended{};  // since the last observation, the oldest first
-  bool has_new_chart = false;                                // it runs a chart that has not rolled out yet
+  bool has_new_chart = false;  // it runs a chart that has not rolled out, or has rolled back to one
+  bool installing = false;     // see Follower
 };
 
 class FollowerState {
@@ -53,6 +54,7 @@ class FollowerState {
   bool has_template_ = false, ready_ = false, restarts_daily_ = false;
   std::size_t template_hash_ = 0;
   std::int32_t restarts_ = 0;
+  WallTime ready_until_{};
 
   struct Assignment {
     std::string release;
@@ -69,6 +71,7 @@ class FollowerState {
     bool changed = false;
     WallTime changed_until{};      // pods that a change made crash are ready for moments
     bool restarts_anyway = false;  // it did with the images before
+    bool has_run = false;
     bool job_started = false, job_ran = false, job_is_ready = false;
     WallTime job_stopped{};  // when its last ready pod became unready
     bool is_update = false;  // the workload had other images before, as far as is known

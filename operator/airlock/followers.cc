@@ -1,7 +1,9 @@
 #include "operator/airlock/followers.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "operator/airlock/release/admission.h"
@@ -30,6 +32,16 @@ bool MustShowChart(const api::TenantWorkload* workload) {
   return workload == nullptr || workload->labels.contains(std::string(api::kHelmChartLabel));
 }
 
+std::string_view ChartLabelIn(const kube::Labels& labels) {
+  const auto it = labels.find(std::string(api::kHelmChartLabel));
+  return it == labels.end() ? std::string_view() : it->second;
+}
+
+bool IsNewerRelease(const Stores& stores, const std::string& name, const std::string& than) {
+  const auto one = stores.releases.Get({"", name}), other = stores.releases.Get({"", than});
+  return one && other && CompareVersions(one->version, other->version) > 0;
+}
+
 }  // namespace
 
 std::map<std::string, std::vector<Follower>> Followers::Of(const api::Airlock& airlock, WallTime now) {
@@ -47,18 +59,159 @@ std::map<std::string, std::vector<Follower>> Followers::Of(const api::Airlock& a
     channels[channel].push_back(
         Observe(airlock, {one->meta.key, one->meta, channel, *wave, one.get(), std::move(child)}, now));
   }
+  AddPlain(airlock, now, channels);
+  AddFailedInstalls(airlock, channels);
+  for (auto& [channel, followers] : channels) std::ranges::sort(followers, {}, &Follower::key);
+  ForgetOthers(airlock);
+  return channels;
+}
+
+void Followers::AddPlain(const api::Airlock& airlock, WallTime now, Channels& channels) {
   const AirlockFinder finder(caches_, memory_.stores);
-  for (const auto& one : caches_.Subscribers()) {
+  auto subscribers = caches_.Subscribers();
+  // The oldest workload of a Helm release stays its anchor.
+  std::ranges::sort(subscribers, {},
+                    [](const cache::ChildPtr& one) { return std::tie(one->meta.created, one->meta.key); });
+  for (const auto& one : subscribers) {
     const auto ns = caches_.namespaces.Get({"", one->meta.key.ns});
     const api::Airlock* its = ns && !one->meta.deleting ? finder.Find(*one, *ns) : nullptr;
     if (its == nullptr || its->meta.key != airlock.meta.key) continue;
     const std::string& channel = one->subscription->channel;
-    if (const auto wave = airlock.WaveOf(ns->labels, one->subscription->labels))
-      channels[channel].push_back(Observe(airlock, {PlainKey(*one), one->meta, channel, *wave, nullptr, one}, now));
+    const auto wave = airlock.WaveOf(ns->labels, one->subscription->labels);
+    if (!wave) continue;
+    kube::ObjectKey key = PlainKey(*one);
+    if (!one->helm || one->helm->release.empty() || !memory_.stores.ChannelHasChart(airlock.meta.key.name, channel))
+      channels[channel].push_back(Observe(airlock, {std::move(key), one->meta, channel, *wave, nullptr, one}, now));
+    else if (const auto seen = tracked_.find(key); seen == tracked_.end() || seen->second.round != round_)
+      AddInstallation(airlock, {caches_, memory_, airlock.meta.key.name, one}, *wave, now, channels[channel]);
   }
-  for (auto& [channel, followers] : channels) std::ranges::sort(followers, {}, &Follower::key);
-  ForgetOthers(airlock);
-  return channels;
+}
+
+// All workloads of a Helm release are in the wave of its anchor, since one upgrade changes them all.
+void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallation& helm, std::size_t wave,
+                                WallTime now, std::vector<Follower>& followers) {
+  const cache::ChildPtr& first = helm.workloads().front();
+  const std::string& channel = first->subscription->channel;
+  const Duration fail_after = airlock.waves[wave].fail_after;
+  TrackedInstallation& tracked = installations_[helm.key()];
+  tracked.round = round_;
+  const auto given = memory_.stores.releases.Get({"", memory_.assignments.Get(PlainKey(*first)).value_or("")});
+  InstallProgress progress = given && given->chart ? helm.ProgressOf(*given) : InstallProgress();
+  if (std::exchange(tracked.idle_task, progress.idle_task) != progress.idle_task) tracked.idle_since = now;
+
+  const auto observe = [&](const cache::ChildPtr& child, const Follower* anchor, bool is_upgrading) {
+    return Observe(airlock,
+                   {PlainKey(*child), child->meta, channel, wave, nullptr, child, &helm, anchor, progress.is_running,
+                    is_upgrading && tracked.was_ready},
+                   now);
+  };
+  Follower anchor = observe(first, nullptr, false);
+  // A workload that appears later comes from the tenant's own change of values.
+  const bool is_upgrading =
+      progress.is_running || anchor.runs != anchor.given || now < tracked_.at(anchor.key).runs_since + fail_after;
+  const auto runs = memory_.stores.releases.Get({"", anchor.runs});
+  bool all_ready = anchor.ready;
+  for (const cache::ChildPtr& child : helm.workloads() | std::views::drop(1)) {
+    const auto seen = tracked_.find(PlainKey(*child));
+    if (seen != tracked_.end() && seen->second.round == round_) continue;
+    // A workload without any of the channel's images changes only with the chart.
+    if (!helm.HasChannelImage(*child) && (!runs || !runs->chart)) continue;
+    all_ready = followers.emplace_back(observe(child, &anchor, is_upgrading)).ready && all_ready;
+  }
+  if (runs && IsProven(*runs) && (all_ready || !given || given == runs)) tracked.was_ready = all_ready;
+
+  anchor.install_failure = std::move(progress.failure);
+  if (given && !progress.idle_task.empty() && !anchor.install_failure)
+    anchor.install_failure = {given->meta.key.name, InstallFailure::Cause::kJob, progress.idle_task,
+                              progress.idle_task_created, tracked.idle_since + fail_after};
+  if (!anchor.install_failure && !progress.is_running)
+    anchor.install_failure = FindIncompleteUpgrade(helm, anchor, fail_after);
+  anchor.data = helm.FindNewestData();
+  followers.push_back(std::move(anchor));
+}
+
+// Helm goes on after the API server has rejected one object, and nothing else tells of a plain `helm upgrade` that
+// failed.
+std::optional<InstallFailure> Followers::FindIncompleteUpgrade(const HelmInstallation& helm, const Follower& anchor,
+                                                               Duration fail_after) const {
+  std::vector<std::pair<std::string, const Tracked*>> managed;
+  for (const cache::ChildPtr& child : helm.workloads())
+    if (const auto it = tracked_.find(PlainKey(*child));
+        it != tracked_.end() && !child->helm->release.empty() && !child->helm->is_kept)
+      managed.emplace_back(it->first.name, &it->second);
+  const auto upgraded = std::ranges::find_if(managed, [&](const auto& one) {
+    return one.second->shows_chart && one.second->runs == anchor.given && !one.second->came_from.empty();
+  });
+  if (upgraded == managed.end()) return std::nullopt;
+  for (const auto& [name, tracked] : managed)
+    if (tracked->last_release == upgraded->second->came_from && !tracked->images.empty())
+      return InstallFailure{.release = anchor.given,
+                            .cause = InstallFailure::Cause::kIncomplete,
+                            .object = name,
+                            .counts_from = upgraded->second->runs_since + fail_after};
+  return std::nullopt;
+}
+
+// A first install can fail before it has a workload that follows the channel. The Helm release then stands for them.
+void Followers::AddFailedInstalls(const api::Airlock& airlock, Channels& channels) {
+  const Stores& stores = memory_.stores;
+  const auto add = [&](const std::string& ns_name, const api::HelmInstall& install) {
+    const auto known = installations_.find({ns_name, install.name});
+    if (install.phase != api::HelmInstall::Phase::kFailed ||
+        (known != installations_.end() && known->second.round == round_))
+      return;
+    const auto ns = caches_.namespaces.Get({"", ns_name});
+    const auto wave = ns ? airlock.WaveOf(ns->labels, {}) : std::nullopt;
+    if (!wave || !RegionNamespaces(caches_, airlock.region).Contains(*ns)) return;
+    for (const api::ReleasePtr& release : install.release.empty()
+                                              ? stores.ReleasedWith("chart:" + install.chart_digest)
+                                              : std::vector{stores.releases.Get({"", install.release})}) {
+      if (!release || release->airlock != airlock.meta.key.name || release->state != ToString(State::kRollingOut) ||
+          !IsInstallOf(install, *release) || std::ranges::count(release->started_waves, airlock.waves[*wave].name) == 0)
+        continue;
+      const kube::ObjectKey key{ns_name, "helm/" + install.name};
+      if (std::exchange(tracked_[key].round, round_) == round_) return;
+      channels[release->channel].push_back(
+          {.key = key,
+           .wave = *wave,
+           .shares_values = true,
+           .owner_writes = true,
+           .install_failure =
+               InstallFailure{.release = release->meta.key.name, .began = install.began.value_or(WallTime::max())}});
+    }
+  };
+  for (const auto& map : stores.config_maps.List())
+    for (const api::HelmInstall& install : map->installs) add(map->meta.key.ns, install);
+  for (const auto& flux : memory_.helm.flux_releases.List()) add(flux->meta.key.ns, flux->install);
+}
+
+void Followers::TrackChange(Tracked& tracked, Duration fail_after, WallTime now, Follower& follower) const {
+  if (!tracked.runs.empty() && tracked.runs != tracked.last_release) {
+    tracked.came_from = std::exchange(tracked.last_release, tracked.runs);
+    tracked.came_from_unknown = round_ == 1;
+    tracked.runs_since = now;
+  }
+  if (now >= tracked.runs_since + WatchTime(fail_after)) {
+    tracked.came_from.clear();
+    tracked.came_from_unknown = false;
+  }
+  follower.came_from = tracked.came_from;
+  follower.came_from_unknown = tracked.came_from_unknown;
+}
+
+// A rollback, the way forward again, or a fix of a release that failed.
+bool Followers::LeavesBadPods(const api::Airlock& airlock, const Follower& follower) const {
+  const Stores& stores = memory_.stores;
+  const auto runs = stores.releases.Get({"", follower.runs});
+  if (!runs || follower.updated || follower.runs != follower.given) return false;
+  if (std::ranges::count(runs->forward, follower.key.ns) > 0) return true;
+  if (const auto before = stores.releases.Get({"", follower.came_from}))
+    return !IsProven(*before) || CompareVersions(before->version, runs->version) > 0;
+  return runs->chart &&
+         std::ranges::any_of(stores.ReleasesOf(airlock.meta.key.name), [&](const api::ReleasePtr& other) {
+           return other->channel == runs->channel && other->chart && ImagesAreWithdrawn(*other, other->state) &&
+                  CompareVersions(other->version, runs->version) > 0;
+         });
 }
 
 Follower Followers::Observe(const api::Airlock& airlock, const Source& source, WallTime now) {
@@ -66,7 +219,10 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   const bool existed = round_ == 1;
   Tracked& tracked = tracked_[source.key];
   if (tracked.uid != source.meta.uid || tracked.channel != source.channel)
-    tracked = {.uid = source.meta.uid, .channel = source.channel, .state = FollowerState(existed)};
+    tracked = {.uid = source.meta.uid,
+               .channel = source.channel,
+               .state = FollowerState(existed),
+               .added_by_chart = source.added_by_chart};
   if (tracked.wave != wave.name) {
     tracked.wave = wave.name;
     tracked.joined = existed ? std::min(source.meta.created, now) : now;
@@ -90,6 +246,13 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   }
   const bool chart_is_new = !tracked.chart.empty() && NewestProvenWith(tracked.chart).empty();
   follower.lacks_chart = chart_is_new && !tracked.shows_chart;
+  follower.images = tracked.images;
+  follower.installing = source.installing;
+  // Only the chart that created it answers for it.
+  follower.added_by_chart = tracked.added_by_chart = tracked.added_by_chart && (chart_is_new || tracked.runs.empty());
+  TrackChange(tracked, wave.fail_after, now, follower);
+  const bool rolled_back =
+      !follower.came_from.empty() && IsNewerRelease(memory_.stores, follower.came_from, follower.runs);
   // After a restart, its status confirms that the operator wrote these images.
   if (!given && has_status && source.workload->release == follower.runs) follower.given = follower.runs;
 
@@ -99,7 +262,9 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   for (const auto& pod : owned) pods.push_back({pod.get(), !pod->ready && NodeIsLost(*pod)});
   const auto ended = memory_.ended_pods.Take(source.key);
   tracked.state.Observe(
-      {source.child.get(), tracked.digests, pods, wave.fail_after, now, ended, chart_is_new && tracked.shows_chart},
+      {source.child.get(),
+       source.helm != nullptr && tracked.images.empty() ? source.child->image_digests.get() : tracked.digests, pods,
+       wave.fail_after, now, ended, (chart_is_new || rolled_back) && tracked.shows_chart, source.installing},
       follower);
   if (chart_is_new && tracked.shows_chart)
     tracked.pods_of_chart = tracked.runs;
@@ -109,8 +274,10 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   follower.owner_writes = given && given->chart && MustShowChart(source.workload);
   follower.shares_values = follower.owner_writes || tracked.shows_chart;
   if (source.workload == nullptr) {
-    follower.owner_writes = follower.owner_writes || source.child->subscription->owner_writes;
-    follower.shares_values = follower.shares_values || follower.owner_writes || source.child->subscription->of_helm;
+    const api::Subscription* wish = source.child->subscription.get();
+    follower.owner_writes = follower.owner_writes || wish == nullptr || wish->owner_writes;
+    follower.shares_values = follower.shares_values || follower.owner_writes || (wish != nullptr && wish->of_helm);
+    follower.leaves_bad_pods = !source.child->revision.empty() && LeavesBadPods(airlock, follower);
     if (follower.runs != follower.given && memory_.reverted.Get(source.key) == follower.given)
       follower.obstacle = Obstacle::kReverted;
   }
@@ -124,26 +291,41 @@ void Followers::FindRunning(const api::Airlock& airlock, const Source& source, c
   const std::string name = given != nullptr ? given->meta.key.name : "";
   const std::uint64_t child_version = source.child ? source.child->meta.resource_version : 0,
                       releases_version = stores.releases.seen();
-  if (tracked.given == name && tracked.source_version == source.meta.resource_version &&
-      tracked.child_version == child_version && tracked.releases_version == releases_version)
+  const std::uint64_t helm_version = source.helm != nullptr ? source.helm->version() : 0;
+  if (tracked.given == name && tracked.helm_version == helm_version &&
+      tracked.source_version == source.meta.resource_version && tracked.child_version == child_version &&
+      tracked.releases_version == releases_version)
     return;
   tracked.given = name;
   tracked.source_version = source.meta.resource_version;
   tracked.child_version = child_version;
   tracked.releases_version = releases_version;
+  tracked.helm_version = helm_version;
   tracked.runs.clear();
+  tracked.images.clear();
   tracked.digests.clear();
   tracked.chart.clear();
   tracked.shows_chart = false;
   if (!source.child) return;
+  if (source.anchor != nullptr && !source.helm->HasChannelImage(*source.child)) {
+    const Tracked& anchor = tracked_.at(source.anchor->key);
+    tracked.runs = anchor.runs;
+    tracked.chart = anchor.chart;
+    tracked.shows_chart = anchor.shows_chart;
+    tracked.helm_version = 0;  // the anchor's release also depends on its assignment
+    return;
+  }
   const auto take = [&](const api::Release& release) {
     const auto matches =
         MatchImages(*source.child, source.workload != nullptr ? &*source.workload->update : nullptr, release, stores);
+    if (tracked.images.empty())
+      for (const ImageMatch& match : matches) tracked.images.push_back(match.image->name);
     if (matches.empty() || !std::ranges::all_of(matches, &ImageMatch::Applied)) return false;
-    const bool shows_chart =
-        source.workload != nullptr
-            ? ShowsChart(source.workload->labels, "", release, stores)
-            : ShowsChart(source.child->subscription->labels, source.child->subscription->chart_digest, release, stores);
+    const api::Subscription* wish = source.child->subscription.get();
+    const bool shows_chart = source.helm != nullptr ? source.helm->RunsChart(*source.child, release)
+                             : source.workload != nullptr
+                                 ? ShowsChart(ChartLabelIn(source.workload->labels), "", release, stores)
+                                 : ShowsChart(ChartLabelIn(wish->labels), wish->chart_digest, release, stores);
     if (!shows_chart && MustShowChart(source.workload)) return false;
     tracked.chart = release.chart ? ChartKey(*release.chart) : "";
     tracked.shows_chart = release.chart && shows_chart;
@@ -202,6 +384,7 @@ const std::string& Followers::NewestProvenWith(const std::string& digest) {
 }
 
 void Followers::ForgetOthers(const api::Airlock& airlock) {
+  std::erase_if(installations_, [&](const auto& one) { return one.second.round != round_; });
   std::erase_if(tracked_, [&](const auto& one) {
     if (one.second.round == round_) return false;
     // Another airlock may have planned it by now.
@@ -211,6 +394,7 @@ void Followers::ForgetOthers(const api::Airlock& airlock) {
                                  : workload && workload->update ? workload->update->airlock
                                                                 : airlock.meta.key.name;
     if (planner == airlock.meta.key.name) memory_.assignments.Forget(one.first);
+    memory_.repairs.Forget(one.first);
     return true;
   });
 }
@@ -218,7 +402,7 @@ void Followers::ForgetOthers(const api::Airlock& airlock) {
 void ForgetDeletedFollowers(cache::Caches& caches, Memory& memory) {
   for (auto& children : caches.children) {
     children->AddListener([&memory](const auto& before, const auto& after) {
-      if (before && before->subscription && (!after || before->meta.uid != after->meta.uid))
+      if (before && (before->subscription || before->helm) && (!after || before->meta.uid != after->meta.uid))
         memory.assignments.Forget(PlainKey(*before));
     });
   }
@@ -234,16 +418,20 @@ void RecordEndedPods(cache::Caches& caches, Memory& memory) {
     const kube::ObjectKey own{after->meta.key.ns, after->workload}, plain{after->meta.key.ns, after->owner};
     if (const auto workload = caches.workloads.Get(own); workload && workload->update)
       memory.ended_pods.Add(own, after);
-    if (!after->owner.empty() && FindPlain(caches, plain)) memory.ended_pods.Add(plain, after);
+    if (!after->owner.empty() && MayFollow(caches, FindChild(caches, plain))) memory.ended_pods.Add(plain, after);
   });
   caches.workloads.AddListener([&memory](const auto& before, const auto& after) {
     if (before && (!after || !after->update)) memory.ended_pods.Take(before->meta.key);
   });
   for (auto& children : caches.children) {
     children->AddListener([&memory](const auto& before, const auto& after) {
-      if (before && before->subscription && (!after || !after->subscription)) memory.ended_pods.Take(PlainKey(*before));
+      const auto is_known = [](const cache::ChildPtr& one) { return one && (one->subscription || one->helm); };
+      if (is_known(before) && !is_known(after)) memory.ended_pods.Take(PlainKey(*before));
     });
   }
+  caches.Children(api::ChildKind::kJob).AddListener([&caches, &memory](const auto& before, const auto& after) {
+    if (!after && !before->failure.empty() && MayFollow(caches, before)) memory.failed_jobs.Add(before);
+  });
 }
 
 }  // namespace rempart::airlock

@@ -47,13 +47,14 @@ Json ImagePatch(const api::Child& child, const std::vector<ImageMatch>& matches,
 
 Result<kube::Outcome> ImageWriter::Reconcile(kube::ReconcileContext& context) {
   const kube::ObjectKey& key = context.key();
-  const auto child = FindPlain(services_.caches, key);
+  const auto child = FindChild(services_.caches, key);
   const auto ns = services_.caches.namespaces.Get({"", key.ns});
   std::unique_lock lock(mutex_);
-  if (!child || child->meta.deleting || !ns) {
+  if (!child || !child->subscription || child->meta.deleting || !ns) {
     attempts_.erase(key);
     memory_.reverted.Forget(key);
-    return kube::Outcome::AwaitChange();
+    lock.unlock();
+    return child && !child->meta.deleting ? RepairMember(*child, context) : kube::Outcome::AwaitChange();
   }
   Attempts& attempts = attempts_[key];
   lock.unlock();
@@ -62,6 +63,7 @@ Result<kube::Outcome> ImageWriter::Reconcile(kube::ReconcileContext& context) {
   const AirlockFinder finder(services_.caches, memory_.stores);
   const api::Airlock* airlock = finder.Find(*child, *ns);
   if (airlock == nullptr || !airlock->WaveOf(ns->labels, wish.labels)) {
+    if (child->helm && memory_.assignments.Get(key)) return RepairMember(*child, context);
     Warn(*child, "NotFollowing",
          airlock != nullptr
              ? fmt::format("no wave of Airlock {} selects this workload and its namespace", airlock->meta.key.name)
@@ -90,6 +92,16 @@ Result<kube::Outcome> ImageWriter::Reconcile(kube::ReconcileContext& context) {
     done = Write(*child, *release, patch, attempts, context);
   }
   if (!done) return Fail(std::move(done).error());
+  return kube::Outcome::AwaitChange();
+}
+
+// For a workload that follows only through its Helm release. The operator never writes its images.
+Result<kube::Outcome> ImageWriter::RepairMember(const api::Child& child, kube::ReconcileContext& context) {
+  const auto release = memory_.stores.releases.Get({"", memory_.repairs.Get(context.key()).value_or("")});
+  if (!release) return kube::Outcome::AwaitChange();
+  if (cache::IsFrozen(services_.caches, release->released_into, services_.clock.Now()))
+    return kube::Outcome::Requeue(cache::kFrozenRetry);
+  if (auto done = EvictStuckPods(child, *release, context); !done) return Fail(std::move(done).error());
   return kube::Outcome::AwaitChange();
 }
 
@@ -136,22 +148,16 @@ Status ImageWriter::EvictStuckPods(const api::Child& child, const api::Release& 
              return !IsProven(*other) || CompareVersions(other->version, release.version) > 0;
            });
   };
-  const api::Subscription& wish = *child.subscription;
-  const bool chart_rolled_back =
-      release.chart && ShowsChart(wish.labels, wish.chart_digest, release, memory_.stores) &&
-      std::ranges::any_of(memory_.stores.ReleasesOf(release.airlock), [&](const api::ReleasePtr& other) {
-        return other->channel == release.channel && other->chart && ImagesAreWithdrawn(*other, other->state) &&
-               CompareVersions(other->version, release.version) > 0;
-      });
+  const bool leaves_bad_pods = memory_.repairs.Get(context.key()) == release.meta.key.name;
   const auto pods = services_.caches.PodsOfOwner(context.key());
   const auto is_stuck = [&](const cache::PodPtr& pod) {
     return !pod->meta.deleting && pod->revision != child.revision &&
-           ((chart_rolled_back && !pod->ready) || std::ranges::any_of(pod->unready_digests, replaced));
+           ((leaves_bad_pods && !pod->ready) || std::ranges::any_of(pod->unready_digests, replaced));
   };
   for (const auto& pod : pods) {
     if (!is_stuck(pod)) continue;
-    auto reply = cache::EvictPod(services_.caches, services_.api, {pod->meta, release.released_into},
-                                 services_.clock.Now(), context.stop());
+    auto reply = cache::ReplaceBrokenPod(services_.caches, services_.api, *pod, release.released_into,
+                                         services_.clock.Now(), context.stop());
     if (!reply && reply.error().kind != ErrorKind::kNotFound) return Fail(std::move(reply).error());
   }
   return {};

@@ -33,6 +33,7 @@ class ImageWriter {
   };
   Status Write(const api::Child& child, const api::Release& release, const Json& patch, Attempts& attempts,
                kube::ReconcileContext& context);
+  Result<kube::Outcome> RepairMember(const api::Child& child, kube::ReconcileContext& context);
   Status EvictStuckPods(const api::Child& child, const api::Release& release, kube::ReconcileContext& context);
   void Warn(const api::Child& child, const std::string& reason, std::string note, Attempts& attempts);
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/airlock/ended_pods.h"
+#include "operator/airlock/helm_stores.h"
 #include "operator/airlock/release/stores.h"
 #include "operator/workload/injection.h"
 #include "operator/workload/release_assignments.h"
@@ -17,7 +18,10 @@ struct Memory {
   Stores stores;
   workload::ReleaseAssignments assignments;
   workload::ReleaseAssignments reverted;  // plain workloads, each with the release that the operator gave up writing
+  workload::ReleaseAssignments repairs;   // with Follower::leaves_bad_pods: the release whose pods replace them
   EndedPods ended_pods;
+  HelmStores helm;
+  FailedJobs failed_jobs;
 
   // Gives the workload controllers their lookups.
   void AddTo(workload::InjectionDeps& supplies) {

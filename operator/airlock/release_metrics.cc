@@ -24,6 +24,12 @@ void ExposeReleaseMetrics(const Stores& stores, const Clock& clock, Metrics& met
         exposed->series.emplace(name, labels);
       };
       set("rempart_release_age_seconds", "Time since the Release was created.", age(release->meta.created));
+      if (!release->rollback_problem.empty()) {
+        labels["reason"] = release->rollback_problem;
+        set("rempart_release_rollback_problem",
+            "1 while the Release's rollback has broken a workload, or waits because it could delete data.", 1);
+        labels.erase("reason");
+      }
       labels["state"] = release->state.empty() ? "Pending" : release->state;
       set("rempart_release_state", "1 for the current state of the Release.", 1);
       set("rempart_release_state_age_seconds", "Time since the Release entered its state.", age(release->state_since));

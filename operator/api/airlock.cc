@@ -287,6 +287,15 @@ void ReadWave(const Field& at, SpecReader& reader, std::vector<Wave>& all) {
   all.push_back(std::move(wave));
 }
 
+// An unset field adds nothing, so that approvals which were signed before it existed stay valid.
+void AddChannelRules(const SourceChannel& channel, Json& rules) {
+  if (const ChartSettings& chart = channel.chart; chart != ChartSettings())
+    rules["charts"][channel.name] = Json::array({chart.values, chart.release_name, chart.api_versions});
+  for (const SourceImage& image : channel.images)
+    if (!image.values.empty()) rules["imageValues"][channel.name][image.name] = image.values;
+  if (channel.stops_on_failure) rules["onFailure"][channel.name] = "Stop";
+}
+
 bool SegmentsMatch(std::string_view pattern, std::string_view path) {
   while (true) {
     if (pattern == "**") return !path.empty();
@@ -312,6 +321,11 @@ std::string_view ToString(NotifyEvent happening) {
 bool Signatory::SignsFor(std::string_view repository) const {
   return std::ranges::any_of(repositories,
                              [&](const std::string& pattern) { return SegmentsMatch(pattern, repository); });
+}
+
+const SourceChannel* Airlock::FindChannel(std::string_view name) const {
+  const auto found = std::ranges::find(channels, name, &SourceChannel::name);
+  return found == channels.end() ? nullptr : &*found;
 }
 
 std::vector<Signatory> Airlock::SignatoriesFor(std::string_view repository) const {
@@ -379,15 +393,13 @@ Result<Airlock> DecodeAirlock(kube::View object) {
     reader.List(spec["notify"], 0, kMaxRecipients, "an object with name, address and events",
                 [&](const Field& one) { ReadRecipient(one, reader, airlock.recipients); });
     airlock.reception = ReadReception(spec, airlock.registry, root, reader);
+    airlock.channels = ReadChannels(spec["source"], reader);
     // The digest must not depend on the order in which the members were written.
     if (auto json = ParseJson(spec.value.Minified())) {
       json->erase("notify");
       json->erase("retention");
       json->erase("source");
-      for (const SourceChannel& channel :
-           airlock.reception ? airlock.reception->channels : std::vector<SourceChannel>())
-        if (const ChartSettings& chart = channel.chart; chart != ChartSettings())
-          (*json)["charts"][channel.name] = Json::array({chart.values, chart.release_name, chart.api_versions});
+      for (const SourceChannel& channel : airlock.channels) AddChannelRules(channel, *json);
       airlock.rules_digest = crypto::Sha256Hex(json->dump());
     }
   }

@@ -117,13 +117,16 @@ struct Airlock {
   std::vector<Recipient> recipients;
   std::optional<int> keep_releases;              // spec.retention.keep
   std::optional<Reception> reception;            // set if there is a spec.quarantine
+  std::vector<SourceChannel> channels;           // of spec.source
   std::map<std::string, ChannelReport> reports;  // status.reception, by channel
   // SHA-256 in hex of all that an approver relies on: the whole spec, but for notify, retention and source; of source,
-  // the settings of chart reviews count. An approval names it, so that a change of the rules needs new approvals.
+  // what is installed with a chart and onFailure count. An approval names it, so that a change of the rules needs new
+  // approvals.
   std::string rules_digest;
   std::string invalid;      // as in SovereignRegion; an invalid airlock admits nothing new
   std::string status_json;  // the current status, compact; "" for none
   bool Usable() const { return invalid.empty(); }
+  const SourceChannel* FindChannel(std::string_view name) const;  // null if spec.source lacks it
   // Returns the signatories for a repository. An entry that declares it unsigned replaces all others.
   std::vector<Signatory> SignatoriesFor(std::string_view repository) const;
   bool IsUnsigned(std::string_view repository) const;
@@ -155,6 +158,19 @@ struct Urgency {
   bool ignore_windows = false;
 };
 
+// How a release is installed and what happens if it fails. status.approved keeps the terms that were last approved, so
+// that an edit of the Airlock changes neither a running release nor the way back to it.
+struct ReleaseTerms {
+  bool stops_on_failure = false;
+  std::string values{};                               // the channel's, as JSON; "" for none
+  std::map<std::string, std::string> image_values{};  // by path; {registry} is their only placeholder
+  std::string helm_release{};                         // the Helm release's default name
+  bool operator==(const ReleaseTerms&) const = default;
+};
+
+// The condition that is False while a rollback has broken a workload, or waits because it would delete data.
+inline constexpr const char* kRollbackHealthy = "RollbackHealthy";
+
 struct Release {
   kube::Meta meta;
   bool has_finalizer = false;                  // ours
@@ -164,6 +180,9 @@ struct Release {
   std::optional<ReleaseImage> chart;  // named kChartName
   bool paused = false, aborted = false;
   int attempt = 1;
+  std::optional<bool> stops_on_failure;  // unset: as its channel
+  std::vector<std::string> forward;      // namespaces that keep the release, or get it back, in a rollback
+  bool forces_rollback = false;          // a rollback goes on although it breaks workloads
   std::string invalid;
   // The region that admits its images; "" for none. Only a status written for this object counts, so a copy that
   // carries another object's status is admitted nowhere.
@@ -172,6 +191,8 @@ struct Release {
   std::string state;
   WallTime state_since{};
   std::vector<std::string> started_waves;
+  std::optional<ReleaseTerms> approved;
+  std::string rollback_problem;  // the reason of kRollbackHealthy, while that is False
   std::optional<Urgency> urgent;
   // By status.evaluation: the airlock's rules_digest under which this attempt was promoted; "" if it was not.
   std::string promoted_under;

@@ -152,10 +152,35 @@ std::shared_ptr<const Subscription> ReadSubscription(kube::View metadata) {
   Subscription read{.channel = KnownText(labels[kChannelLabel]),
                     .airlock = KnownText(labels[kAirlockLabel]),
                     .owner_writes = labels[kImageWriterLabel].Str() == "owner",
-                    .of_helm = metadata["annotations"]["meta.helm.sh/release-name"].exists(),
+                    .of_helm = metadata["annotations"][kHelmReleaseAnnotation].exists(),
                     .chart_digest = KnownText(metadata["annotations"][kChartAnnotation])};
   labels.ForEachMember([&](std::string_view key, kube::View value) { read.labels.emplace(key, value.Str()); });
   return std::make_shared<const Subscription>(std::move(read));
+}
+
+// Also for a workload that an operator or the application started with a release's image.
+std::shared_ptr<const HelmMarks> ReadMarksOfChild(const Child& child, kube::View metadata) {
+  const bool has_controller = !child.controller_uid.empty();
+  if (child.controller_is_workload || (child.kind == ChildKind::kJob && has_controller)) return nullptr;
+  HelmMarks marks = ReadHelmMarks(metadata);
+  // Operators copy the annotations of their custom resource, which Helm manages instead.
+  if (has_controller) marks.release.clear();
+  const bool may_be_started = !child.image_digests.empty() && (has_controller || !marks.instance.empty());
+  if (marks.release.empty() && !marks.is_hook && !may_be_started) return nullptr;
+  return std::make_shared<const HelmMarks>(std::move(marks));
+}
+
+void ReadGoverned(kube::View object, Child& child) {
+  const kube::View metadata = object["metadata"], labels = metadata["labels"], spec = object["spec"];
+  child.labelled = labels[kWorkloadLabel].Str() == child.meta.key.name && labels[kManagedByLabel].Str() == "rempart";
+  child.digest = DigestOfGoverned(object);
+  const kube::View applied = AppliedByUs(metadata);
+  if (const std::string declared = Declared(metadata, applied); !declared.empty())
+    child.digest = DigestOf(child.digest.ToString() + "\n" + declared);
+  const bool selects = child.kind != ChildKind::kJob && child.kind != ChildKind::kCronJob;
+  if (selects && !IsDefault(spec["selector"], child.meta.key.name)) child.selector = spec["selector"].Minified();
+  child.wanted_by_us = applied["f:spec"]["f:replicas"].exists();
+  child.release = KnownText(metadata["annotations"][kReleaseAnnotation]);
 }
 
 }  // namespace
@@ -181,33 +206,28 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   child.image_digests = ReadImageDigests(pod_spec);
   const kube::View labels = metadata["labels"];
   if (kind == ChildKind::kStatefulSet) ReadKeyService(labels, pod_spec, child);
-  const bool selects =
-      kind == ChildKind::kDeployment || kind == ChildKind::kStatefulSet || kind == ChildKind::kDaemonSet;
   if (kind != ChildKind::kJob && !child.controller_is_workload) child.subscription = ReadSubscription(metadata);
   // A CronJob's labels are often copied to its Jobs.
   if (!child.controller_is_workload && (kind != ChildKind::kJob || !controller))
     child.unused_label = FindUnusedLabel(kind, labels, TemplateOf(kind, spec)["metadata"]["labels"]);
-  if (!child.controller_is_workload && !adopt && !labels[kWorkloadLabel] && !child.subscription) {
+  child.helm = ReadMarksOfChild(child, metadata);
+  const bool is_ours = child.controller_is_workload || adopt || labels[kWorkloadLabel] || child.subscription;
+  if (!is_ours && !child.helm) {
     // A Job that has ended needs its images no more.
     if (kind == ChildKind::kJob && !child.image_digests.empty()) ReadConditions(kind, object["status"], child);
     return child;
   }
 
-  if (child.subscription || !child.image_digests.empty()) {
+  if (child.subscription || child.helm || !child.image_digests.empty()) {
     child.containers = ReadContainerImages(pod_spec);
     child.template_hash = std::hash<std::string>()(TemplateOf(kind, spec).Minified());
   }
 
-  child.labelled = labels[kWorkloadLabel].Str() == child.meta.key.name && labels[kManagedByLabel].Str() == "rempart";
-  child.digest = DigestOfGoverned(object);
-  const kube::View applied = AppliedByUs(metadata);
-  if (const std::string declared = Declared(metadata, applied); !declared.empty())
-    child.digest = DigestOf(child.digest.ToString() + "\n" + declared);
-  if (selects && !IsDefault(spec["selector"], child.meta.key.name)) child.selector = spec["selector"].Minified();
+  if (is_ours) ReadGoverned(object, child);
   child.wanted = spec["replicas"] ? Count(spec["replicas"]) : 1;
-  child.wanted_by_us = applied["f:spec"]["f:replicas"].exists();
   child.paused = kind == ChildKind::kDeployment && spec["paused"].Bool();
-  child.release = KnownText(metadata["annotations"][kReleaseAnnotation]);
+  child.deletes_claims = spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"].Str() == "Delete" &&
+                         spec["volumeClaimTemplates"].Size() > 0;
   child.suspended = (kind == ChildKind::kJob || kind == ChildKind::kCronJob) && spec["suspend"].Bool();
   const kube::View status = object["status"];
   child.observed_generation = status["observedGeneration"].Int();

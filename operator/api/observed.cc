@@ -71,7 +71,9 @@ std::string OwnerOfPod(kube::View metadata) {
         kind == "Job" && dash != name.npos && name[dash] == '-' && name.size() - dash > 8)
       owner = "cronjob/" + name.substr(0, dash);
   });
-  return owner;
+  if (metadata["ownerReferences"].Size() > 0) return owner;
+  const HelmMarks marks = ReadHelmMarks(metadata);
+  return marks.is_hook ? "helm/" + marks.instance : marks.release.empty() ? "" : "helm/" + marks.release;
 }
 
 }  // namespace

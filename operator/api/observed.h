@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "operator/api/helm.h"
 #include "operator/api/images.h"
 #include "operator/api/interned.h"
 #include "operator/api/names.h"
@@ -106,7 +107,8 @@ struct Pod {
   // Of a pod with image digests alone.
   InternedTexts image_digests;    // sorted
   InternedTexts unready_digests;  // see ReadUnreadyDigests
-  InternedText owner;             // "deployment/web", "statefulset/db", "daemonset/log"; "" for any other
+  // "deployment/web", "statefulset/db", "daemonset/log"; "helm/shop" for a bare pod of a chart; "" for any other.
+  InternedText owner;
   Interned<std::vector<ImageRestarts>> restarts;
   InternedText failure;          // see ReadPodFailure
   InternedTexts failed_digests;  // the same
@@ -185,7 +187,10 @@ struct Child {
   bool paused = false;                               // Deployment: its rollout is held
   InternedTexts image_digests;                       // of its template, sorted; read of all objects
   std::shared_ptr<const Subscription> subscription;  // null for none, and for a TenantWorkload's child
-  // Only with a subscription or image digests.
+  // Null unless it may belong to a Helm release. With it, the status is read too.
+  std::shared_ptr<const HelmMarks> helm;
+  bool deletes_claims = false;  // a StatefulSet whose claims are deleted with it
+  // Only with a subscription, `helm`, or a sign of us and image digests.
   std::vector<ContainerImage> containers;
   std::size_t template_hash = 0;
   bool manual_update = false;  // OnDelete or a partition: its controller does not replace all pods

@@ -67,18 +67,47 @@ void ReadSourceChart(const Field& at, SpecReader& reader, SourceChannel& channel
     reader.Refuse(at["values"], values.error().message);
 }
 
+std::map<std::string, std::string> ReadImageValues(const Field& at, SpecReader& reader) {
+  constexpr std::size_t kMaxPaths = 32, kMaxText = 253;
+  static const re2::RE2 path(R"((\w|-|/|\\\.)+(\.(\w|-|/|\\\.)+)*)");
+  const TextRule text{
+      [](std::string_view one) {
+        static const re2::RE2 pattern(R"(([-\w./:@]*\{(registry|repository|tag|digest|sha256)\})+[-\w./:@]*)");
+        return FitsPattern(one, kMaxText, pattern);
+      },
+      "a text with {registry}, {repository}, {tag}, {digest} or {sha256}, in quotes"};
+  std::map<std::string, std::string> values;
+  if (!reader.Object(at, ReceptionNeed::kOptional)) return values;
+  bool is_pinned = false;
+  at.value.ForEachMember([&](std::string_view key, kube::View /*value*/) {
+    if (values.size() == kMaxPaths) return reader.Refuse(at, "has more than 32 paths: remove some");
+    if (!FitsPattern(key, kMaxText, path))
+      return reader.Refuse(at, "has an invalid path: write it like controller.image.tag, without list indexes");
+    const std::string& one = values[std::string(key)] = reader.Text(at[key], text, ReceptionNeed::kRequired);
+    is_pinned = is_pinned || one.contains("{digest}") || one.contains("{sha256}");
+  });
+  if (!is_pinned) reader.Refuse(at, "does not pin the image: add a path with {digest} or {sha256}");
+  return values;
+}
+
 void ReadSourceImage(const Field& at, const std::string& channel_pattern, SpecReader& reader, SourceChannel& channel) {
   using Kind = SourceImage::Kind;
   if (!reader.Object(at, ReceptionNeed::kRequired)) return;
   const bool has_chart = !channel.images.empty() && channel.images.front().kind == Kind::kChart;
   const std::string own = reader.Text(at["tagPattern"], kTagPatternRule, ReceptionNeed::kOptional);
-  SourceImage image{
-      reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired),
-      reader.Text(at["repository"], kRepositoryNameRule, ReceptionNeed::kRequired), own.empty() ? channel_pattern : own,
-      reader.OneOf<Kind>(at["tagFrom"], {{"version", Kind::kImage}, {"appVersion", Kind::kImageByAppVersion}},
-                         Kind::kImage)};
-  if (!has_chart && image.kind == Kind::kImageByAppVersion)
-    reader.Refuse(at["tagFrom"], "appVersion needs the channel's chart: add chart.repository");
+  SourceImage image{.name = reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired),
+                    .repository = reader.Text(at["repository"], kRepositoryNameRule, ReceptionNeed::kRequired),
+                    .tag_pattern = own.empty() ? channel_pattern : own,
+                    .values = ReadImageValues(at["values"], reader)};
+  image.kind = reader.OneOf<Kind>(
+      at["tagFrom"],
+      {{"version", Kind::kImage}, {"appVersion", Kind::kImageByAppVersion}, {"values", Kind::kImageByValues}},
+      image.values.empty() ? Kind::kImage : Kind::kImageByValues);
+  if (!has_chart && !image.values.empty())
+    reader.Refuse(at["values"], "needs the channel's chart: add chart.repository");
+  if (!has_chart && image.HasTagFromChart())
+    reader.Refuse(at["tagFrom"],
+                  std::string(at["tagFrom"].value.Str()) + " needs the channel's chart: add chart.repository");
   if (has_chart && image.name == kChartName)
     reader.Refuse(at["name"], "is the name of the channel's chart: choose another");
   channel.images.push_back(std::move(image));
@@ -90,17 +119,6 @@ void ReadSource(const Field& source, SpecReader& reader, Reception& reception) {
     reception.source = ReadRegistryAddress(source["registry"], reader);
   reception.every = reader.Time(source["every"], reception.every);
   if (reception.every < std::chrono::seconds(1)) reader.Refuse(source["every"], "is too short: use 1s or longer");
-  reader.List(source["channels"], 1, kMaxSourceChannels, "an object with name and images", [&](const Field& at) {
-    if (!reader.Object(at, ReceptionNeed::kRequired)) return;
-    SourceChannel& channel = reception.channels.emplace_back();
-    channel.name = reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired);
-    channel.versions = reader.Text(at["versions"], {IsVersionRange, "a range like \">=2.0.0 <3\", ^2.4 or 2.x"},
-                                   ReceptionNeed::kOptional);
-    const std::string pattern = reader.Text(at["tagPattern"], kTagPatternRule, ReceptionNeed::kOptional);
-    ReadSourceChart(at["chart"], reader, channel);
-    reader.List(at["images"], 1, kMaxSourceImages, "an object with name and repository",
-                [&](const Field& image) { ReadSourceImage(image, pattern, reader, channel); });
-  });
 }
 
 std::vector<EvidenceSigner> ReadEvidenceSigners(const Field& list, std::size_t least,
@@ -155,10 +173,43 @@ std::string_view ToString(Severity severity) {
   return kNames.at(static_cast<std::size_t>(severity));
 }
 
+std::vector<std::string> SplitValuesPath(std::string_view path) {
+  std::vector<std::string> names(1);
+  for (std::size_t i = 0; i < path.size(); ++i) {
+    if (path[i] == '.')
+      names.emplace_back();
+    else
+      names.back() += path[path.substr(i).starts_with("\\.") ? ++i : i];
+  }
+  return names;
+}
+
+std::optional<bool> ReadStopOnFailure(const Field& at, SpecReader& reader) {
+  return reader.OneOf<std::optional<bool>>(at, {{"RollBack", false}, {"Stop", true}}, std::nullopt);
+}
+
+std::vector<SourceChannel> ReadChannels(const Field& source, SpecReader& reader) {
+  std::vector<SourceChannel> channels;
+  if (!reader.Object(source, ReceptionNeed::kOptional)) return channels;
+  reader.List(source["channels"], 1, kMaxSourceChannels, "an object with name and images", [&](const Field& at) {
+    if (!reader.Object(at, ReceptionNeed::kRequired)) return;
+    SourceChannel& channel = channels.emplace_back();
+    channel.name = reader.Text(at["name"], kLabelValueRule, ReceptionNeed::kRequired);
+    channel.versions = reader.Text(at["versions"], {IsVersionRange, "a range like \">=2.0.0 <3\", ^2.4 or 2.x"},
+                                   ReceptionNeed::kOptional);
+    const std::string pattern = reader.Text(at["tagPattern"], kTagPatternRule, ReceptionNeed::kOptional);
+    channel.stops_on_failure = ReadStopOnFailure(at["onFailure"], reader).value_or(false);
+    ReadSourceChart(at["chart"], reader, channel);
+    reader.List(at["images"], 1, kMaxSourceImages, "an object with name and repository",
+                [&](const Field& image) { ReadSourceImage(image, pattern, reader, channel); });
+  });
+  return channels;
+}
+
 std::optional<Reception> ReadReception(const Field& spec, const std::string& own_registry,
                                        const std::optional<sigstore::TrustedRoot>& root, SpecReader& reader) {
   const Field quarantine = spec["quarantine"];
-  const bool needed = spec["source"].value.exists() || spec["evidence"].value.exists();
+  const bool needed = spec["source"]["registry"].value.exists() || spec["evidence"].value.exists();
   if (!reader.Object(quarantine, needed ? ReceptionNeed::kRequired : ReceptionNeed::kOptional)) return std::nullopt;
   Reception reception;
   if (reader.Object(quarantine["registry"], ReceptionNeed::kRequired))

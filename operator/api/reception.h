@@ -25,12 +25,21 @@ struct RegistryAddress {
 inline constexpr const char* kChartName = "chart";
 
 struct SourceImage {
-  enum class Kind : std::uint8_t { kImage, kImageByAppVersion, kChart };
+  enum class Kind : std::uint8_t { kImage, kImageByAppVersion, kImageByValues, kChart };
 
   std::string name, repository;
   std::string tag_pattern{};  // its own, or else its channel's; "" for semantic versions
   Kind kind = Kind::kImage;
+  // Where it stands in the chart's values: a text with placeholders, by path. "image.tag": "{tag}@{digest}".
+  std::map<std::string, std::string> values{};
+
+  bool HasTagFromChart() const { return kind == Kind::kImageByAppVersion || kind == Kind::kImageByValues; }
 };
+
+// Splits a key of SourceImage::values at its dots, as Helm's --set does: `\.` is a dot within a name.
+std::vector<std::string> SplitValuesPath(std::string_view path);
+// Reads spec.onFailure of a Release, or of a channel. True for Stop.
+std::optional<bool> ReadStopOnFailure(const Field& at, SpecReader& reader);
 
 // How approvers render a channel's chart.
 struct ChartSettings {
@@ -45,7 +54,10 @@ struct SourceChannel {
   std::vector<SourceImage> images;  // its chart first, if it has one
   std::string versions;             // a valid range; "" for all
   ChartSettings chart{};
+  bool stops_on_failure = false;
 };
+// Reads spec.source.channels. An Airlock without a quarantine may have them too, for the sake of their charts.
+std::vector<SourceChannel> ReadChannels(const Field& source, SpecReader& reader);
 
 enum class Severity { kNone, kLow, kMedium, kHigh, kCritical, kUnknown };
 std::string_view ToString(Severity severity);
@@ -75,7 +87,6 @@ struct EvidencePolicy {
 
 struct Reception {
   std::optional<RegistryAddress> source;
-  std::vector<SourceChannel> channels;
   Duration every = std::chrono::minutes(10);
   RegistryAddress quarantine;
   Duration minimum{0};

@@ -15,7 +15,7 @@ namespace {
 
 using Need = SpecReader::Need;
 
-constexpr std::size_t kMaxReleaseImages = 50;
+constexpr std::size_t kMaxReleaseImages = 50, kMaxForward = 1'000;
 constexpr std::size_t kMaxApprovalEnvelope = 128 * 1024;
 constexpr std::int64_t kMaxAttempt = 1'000;
 
@@ -64,6 +64,16 @@ std::optional<ReleaseImage> ReadReleaseChart(const Field& at, const Release& rel
                       .chart_version = version.empty() ? release.version : version};
 }
 
+std::optional<ReleaseTerms> ReadApprovedTerms(kube::View approved) {
+  if (!approved.IsObject()) return std::nullopt;
+  ReleaseTerms terms{.stops_on_failure = approved["onFailure"].Str() == "Stop",
+                     .values = std::string(approved["values"].Str()),
+                     .helm_release = KnownText(approved["releaseName"])};
+  approved["imageValues"].ForEachMember(
+      [&](std::string_view path, kube::View text) { terms.image_values.emplace(path, text.Str()); });
+  return terms;
+}
+
 }  // namespace
 
 const TextRule kVersionRule{IsVersion, "a semantic version like 2.4.1"};
@@ -93,6 +103,11 @@ Result<Release> DecodeRelease(kube::View object) {
     release.version = reader.Text(spec["version"], kVersionRule, Need::kRequired);
     release.paused = reader.Bool(spec["paused"], false);
     release.aborted = reader.Bool(spec["aborted"], false);
+    release.stops_on_failure = ReadStopOnFailure(spec["onFailure"], reader);
+    if (const Field rollback = spec["rollback"]; reader.Object(rollback, Need::kOptional)) {
+      release.forward = reader.Texts(rollback["except"], 0, kMaxForward, kRegionNameRule);
+      release.forces_rollback = reader.Bool(rollback["force"], false);
+    }
     release.urgent = ReadUrgency(spec["urgent"], reader);
     release.attempt = static_cast<int>(reader.Int(spec["attempt"], 1, kMaxAttempt, 1));
     reader.List(spec["images"], 1, kMaxReleaseImages, "an object with name and ref", [&](const Field& at) {
@@ -120,6 +135,11 @@ Result<Release> DecodeRelease(kube::View object) {
   release.released_into = status["region"].Str();
   release.state = KnownText(status["state"]);
   release.state_since = ParseTime(status["since"].Str()).value_or(release.meta.created);
+  release.approved = ReadApprovedTerms(status["approved"]);
+  status["conditions"].ForEachElement([&](kube::View one) {
+    if (one["type"].Str() == kRollbackHealthy && one["status"].Str() == "False")
+      release.rollback_problem = KnownText(one["reason"]);
+  });
   status["waves"].ForEachElement([&](kube::View wave) {
     if (wave["state"].Str("Waiting") != "Waiting") release.started_waves.push_back(KnownText(wave["name"]));
   });

@@ -38,7 +38,12 @@ Caches::Caches()
       for (const std::string& digest : child.image_digests) emit(digest);
     });
     child_subscribed_ = Children(kind).AddIndex([](const api::Child& child, const auto& emit) {
-      if (child.subscription) emit("");
+      if (!child.subscription) return;
+      emit("");
+      emit(child.meta.key.ns);
+    });
+    child_of_helm_ = Children(kind).AddIndex([](const api::Child& child, const auto& emit) {
+      if (child.helm) emit(child.meta.key.ns);
     });
   }
   for (int k = 0; k < api::kGateKinds; ++k) {
@@ -203,6 +208,10 @@ std::vector<ChildPtr> Caches::ChildrenWithImage(const std::string& digest) const
   return ChildrenByIndex(child_by_image_, digest);
 }
 std::vector<ChildPtr> Caches::Subscribers() const { return ChildrenByIndex(child_subscribed_, ""); }
+bool Caches::HasSubscribers(const std::string& ns) const {
+  return std::ranges::any_of(children, [&](const auto& store) { return store->AnyByIndex(child_subscribed_, ns); });
+}
+std::vector<ChildPtr> Caches::HelmChildren(const std::string& ns) const { return ChildrenByIndex(child_of_helm_, ns); }
 std::vector<ChildPtr> Caches::ChildrenByIndex(int index, std::string_view value) const {
   std::vector<ChildPtr> all;
   for (const auto& store : children) std::ranges::move(store->ByIndex(index, value), std::back_inserter(all));

@@ -108,6 +108,9 @@ class Caches {
   std::vector<ChildPtr> ChildrenWithImage(const std::string& digest) const;
   // Plain workloads that follow a channel.
   std::vector<ChildPtr> Subscribers() const;
+  bool HasSubscribers(const std::string& ns) const;
+  // The namespace's workloads and Jobs that may belong to a Helm release.
+  std::vector<ChildPtr> HelmChildren(const std::string& ns) const;
   // Those that the region holds, see HeldTo, and that have not ended.
   std::vector<PodPtr> PodsOfRegion(const std::string& region) const;
   // The region that the pod is held to, "" for none, see api::HeldTo.
@@ -128,7 +131,7 @@ class Caches {
 
   int workload_by_region_, workload_without_region_, workload_by_key_, node_by_region_, pod_by_node_, pod_by_workload_,
       pod_by_region_, pod_by_region_label_, attestation_by_node_, pod_by_owner_, pod_by_image_;
-  int child_by_image_ = 0, child_subscribed_ = 0;  // the same in the store of each kind
+  int child_by_image_ = 0, child_subscribed_ = 0, child_of_helm_ = 0;  // the same in the store of each kind
   std::array<int, api::kGateKinds> gate_by_region_{};
   int node_by_lost_region_ = 0, node_by_holder_ = 0;
   mutable std::mutex mutex_;

@@ -49,4 +49,14 @@ Result<bool> EvictPod(const Caches& caches, kube::Api& api, const Disruption& di
   return true;
 }
 
+Result<bool> ReplaceBrokenPod(const Caches& caches, kube::Api& api, const api::Pod& pod, const std::string& region,
+                              WallTime now, const std::stop_token& stop) {
+  auto evicted = EvictPod(caches, api, {pod.meta, region}, now, stop);
+  if (evicted || pod.ready) return evicted;
+  const Error& error = evicted.error();
+  // "would violate the pod's disruption budget", or "has more than one PodDisruptionBudget".
+  if (!error.message.contains("disruption budget") && !error.message.contains("PodDisruptionBudget")) return evicted;
+  return EvictPod(caches, api, {pod.meta, region, "", pod.grace_seconds}, now, stop);
+}
+
 }  // namespace rempart::cache

@@ -28,4 +28,9 @@ struct Disruption {
 Result<bool> EvictPod(const Caches& caches, kube::Api& api, const Disruption& disruption, WallTime now,
                       const std::stop_token& stop);
 
+// Evicts an unready pod that its StatefulSet does not replace, and deletes it if a disruption budget denies that. The
+// pod serves nobody, and a StatefulSet's own update ignores budgets too.
+Result<bool> ReplaceBrokenPod(const Caches& caches, kube::Api& api, const api::Pod& pod, const std::string& region,
+                              WallTime now, const std::stop_token& stop);
+
 }  // namespace rempart::cache

@@ -83,6 +83,7 @@ struct Watches::Impl {
   }
 
   void OnMissing(const Watched& watched) {
+    if (watched.options.is_add_on) return;
     const std::string name = NameOf(watched.resource);
     if (watched.options.optional)
       return log::Warn(
@@ -99,6 +100,7 @@ struct Watches::Impl {
     kube::ReflectorOptions options;
     options.field_selector = watched.options.field_selector;
     options.label_selector = watched.options.label_selector;
+    if (watched.options.is_add_on) options.missing_retry = std::chrono::minutes(1);
     options.on_missing = [this, &watched](const kube::Resource&) { OnMissing(watched); };
     options.on_found = [this](const kube::Resource& resource) {
       if (resource.group == api::kGroup) logged_missing = false;  // log again if the CRDs are removed

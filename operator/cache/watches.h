@@ -22,6 +22,7 @@ struct WatchOptions {
   // the store in kube::Controller::needs wait for it.
   bool optional = false;
   std::string label_selector{};
+  bool is_add_on = false;  // with `optional`: most clusters lack it, so it is looked for seldom, and without a warning
 };
 
 // Thread-safe.

@@ -419,7 +419,10 @@ std::optional<Duration> WorkloadReconciler::ReplaceLeftBehind(const WorkloadObse
   if (!observed.child || !IsChildOf(*observed.child, *observed.workload)) return std::nullopt;
   LeftBehind found = FindLeftBehind(*observed.child, observed.pods, clock_.Now());
   for (const auto& pod : found.pods) {
-    const auto reply = cache::EvictPod(caches_, api_, {pod->meta, observed.region_name}, clock_.Now(), context.stop());
+    // A disruption budget protects a pod that may only be slow to start.
+    const auto reply =
+        pod->failing ? cache::ReplaceBrokenPod(caches_, api_, *pod, observed.region_name, clock_.Now(), context.stop())
+                     : cache::EvictPod(caches_, api_, {pod->meta, observed.region_name}, clock_.Now(), context.stop());
     if (reply && !*reply) return cache::kFrozenRetry;
     const std::string name = pod->meta.key.ToString();
     if (!reply && (reply.error().kind == ErrorKind::kNotFound || reply.error().kind == ErrorKind::kConflict)) continue;

@@ -24,4 +24,33 @@ Result<bool> IsServed(Api& api, const Resource& resource, std::stop_token stop) 
   return served;
 }
 
+Result<std::vector<std::string>> ListApiVersions(Api& api, const std::stop_token& stop) {
+  constexpr std::size_t kMaxVersions = 1'000, kMaxKinds = 20'000;
+  const auto reply = api.Do({.method = "GET", .target = "/apis", .doing = "discover the API groups"}, stop);
+  const auto groups = reply ? ParseOnThread(reply->body) : Fail(reply.error());
+  if (!groups) return Fail(groups.error());
+  std::vector<std::string> versions{"v1"};
+  (*groups)["groups"].ForEachElement([&](View group) {
+    group["versions"].ForEachElement([&](View version) {
+      if (versions.size() < kMaxVersions) versions.emplace_back(version["groupVersion"].Str());
+    });
+  });
+  std::vector<std::string> all = versions;
+  for (const std::string& version : versions) {
+    const auto listed = api.Do({.method = "GET",
+                                .target = (version == "v1" ? "/api/" : "/apis/") + version,
+                                .doing = "discover the resources of " + version,
+                                .obey_retry_after = false,
+                                .timeout = std::chrono::seconds(5)},
+                               stop);
+    const auto list = listed ? ParseOnThread(listed->body) : Fail(listed.error());
+    if (!list) continue;
+    (*list)["resources"].ForEachElement([&](View one) {
+      if (all.size() < kMaxKinds && !one["name"].Str().contains('/'))
+        all.push_back(fmt::format("{}/{}", version, one["kind"].Str()));
+    });
+  }
+  return all;
+}
+
 }  // namespace rempart::kube

@@ -20,8 +20,11 @@ struct HelmChart {
 // Pure.
 bool HasChartLayer(const ParsedManifest& manifest);
 
-// Blocks. Errors: the registry's; kInvalid if it is not a chart.
+// `manifest` may be an index with one chart. Blocks. Errors: the registry's; kInvalid if it is not a chart.
 Result<HelmChart> ReadHelmChart(Registry& registry, const std::string& repository, const Manifest& manifest,
                                 const std::stop_token& stop);
+// Returns the .tgz. Blocks. Errors: the registry's; kInvalid above 20 MiB.
+Result<std::string> FetchChartArchive(Registry& registry, const std::string& repository, const HelmChart& chart,
+                                      const std::stop_token& stop);
 
 }  // namespace rempart::oci

@@ -359,6 +359,12 @@ alerts:
       operator-1 rempart_release_state_age_seconds{airlock="v",channel="web",release="web-2",state="WentBack"}: 0+60x90
     quiet:
     - operator-0 rempart_release_state_age_seconds{airlock="v",channel="web",release="web-2",state="WentBack"}: 90000+60x90
+  RempartRollbackFailed:
+    fires:
+    - operator-0 rempart_release_rollback_problem{airlock="v",channel="web",release="web-2",reason="RollbackFailed"}: 1x90
+    - operator-0 rempart_release_rollback_problem{airlock="v",channel="web",release="web-2",reason="WouldDeleteData"}: 1x90
+    quiet:
+    - operator-0 rempart_release_state{airlock="v",channel="web",release="web-2",state="GoingBack"}: 1x90
   RempartReleaseStuck:
     fires:
     - operator-0 rempart_release_state_age_seconds{airlock="v",channel="web",release="web-2",state="RollingOut"}: 260000+60x90

@@ -14,6 +14,16 @@
   verbs: [list]
   sometimes: true
   reason: *fallback
+- group: apiextensions.k8s.io
+  resources: [customresourcedefinitions]
+  verbs: [list]
+  sometimes: true
+  reason: *fallback
+- group: helm.toolkit.fluxcd.io
+  resources: [helmreleases]
+  verbs: [list, watch]
+  sometimes: true
+  reason: tests/integration/airlock uses it, with the chart's account; this suite's cluster has no Flux
 - group: ""
   resources: [nodes, namespaces, configmaps, serviceaccounts]
   verbs: [list]

@@ -134,9 +134,31 @@ spec:
                 x-kubernetes-validations:
                 - message: cannot be changed; make another Release
                   rule: self == oldSelf
+              onFailure:
+                description: '`Stop` ends a failed rollout without a rollback, for a release that migrates data. Approvers sign this field, so a change needs new approvals. See docs/airlock-rollback.md. Default: the channel''s `onFailure`.'
+                enum:
+                - RollBack
+                - Stop
+                type: string
               paused:
                 description: 'Pauses the rollout: no more workloads are updated. Default: `false`.'
                 type: boolean
+              rollback:
+                description: Controls a rollback of this release. See docs/airlock-rollback.md.
+                properties:
+                  except:
+                    description: Namespaces that keep the release, or get it again, if their wave had started. `release forward` adds one.
+                    items:
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    maxItems: 1000
+                    type: array
+                    x-kubernetes-list-type: set
+                  force:
+                    description: 'Goes on with a rollback that has broken workloads. It still deletes no claim or CRD. Default: `false`.'
+                    type: boolean
+                type: object
               urgent:
                 description: Lets the release overtake one that is rolling out. Approvers sign this field, so a change needs new approvals. See docs/airlock-operations.md#urgent-fixes.
                 properties:
@@ -203,6 +225,28 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              approved:
+                description: The terms that were last approved. The release is installed with them, also after the Airlock has changed.
+                properties:
+                  imageValues:
+                    additionalProperties:
+                      type: string
+                    description: The values that set the images, by path.
+                    type: object
+                  onFailure:
+                    description: What happens if a wave fails.
+                    enum:
+                    - RollBack
+                    - Stop
+                    type: string
+                  releaseName:
+                    description: The Helm release's default name.
+                    maxLength: 63
+                    type: string
+                  values:
+                    description: The channel's `chart.values`, as JSON.
+                    type: string
+                type: object
               approvers:
                 description: The approvers whose approvals count, or counted when the rollout ended.
                 items:

@@ -347,6 +347,12 @@ releases:
   severity: warning
   summary: A release was rolled back or stopped.
   description: The rollout of {{ $labels.release }} in channel {{ $labels.channel }} failed.
+- alert: RempartRollbackFailed
+  expr: max by (airlock, channel, release, reason) (rempart_release_rollback_problem{<operator>}) == 1
+  for: 1m
+  severity: critical
+  summary: A rollback broke a workload, or waits because it could delete data.
+  description: "The rollback of {{ $labels.release }} needs a decision: {{ $labels.reason }}."
 - alert: RempartReleaseStuck
   expr: >-
     max by (airlock, channel, release, state) (rempart_release_state_age_seconds{<operator>, state="RollingOut"} > 3 * 86400

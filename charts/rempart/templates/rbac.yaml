@@ -195,6 +195,17 @@ rules:
   resources: [configmaps]
   resourceNames: [rempart-images, rempart-variables]
   verbs: [list, watch, create, patch]
+# A rollback must not make Helm delete a claim or a CRD. Only those that Helm manages are watched.
+- apiGroups: [""]
+  resources: [persistentvolumeclaims]
+  verbs: [watch]
+- apiGroups: [apiextensions.k8s.io]
+  resources: [customresourcedefinitions]
+  verbs: [list, watch]
+# A Helm upgrade that fails under Flux counts against its wave.
+- apiGroups: [helm.toolkit.fluxcd.io]
+  resources: [helmreleases]
+  verbs: [list, watch]
 # Their children, also deleted when a workload changes its kind.
 - apiGroups: [apps]
   resources: [deployments, statefulsets, daemonsets]

@@ -66,7 +66,7 @@ EvidenceReader::EvidenceReader(api::AirlockPtr airlock, api::ReleaseImage image,
 
 Status EvidenceReader::Read(oci::Registry& registry, const std::stop_token& stop, const SkipAttachment& skip) {
   // The receiver and an import put signatures beside the image. Another tool leaves them in their own repository.
-  const bool is_received = airlock_->reception && !airlock_->reception->channels.empty();
+  const bool is_received = airlock_->reception && !airlock_->channels.empty();
   auto graph = oci::ReadImageGraph(
       registry, image_.repository, image_.digest, stop,
       is_received ? std::vector<std::string>() : airlock_->SignatureRepositoriesOf(image_.repository));

@@ -7,7 +7,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/airlock/reception/chart_values.h"
 #include "operator/airlock/release/release_status.h"
+#include "operator/airlock/release/terms.h"
 #include "operator/airlock/rollout/version.h"
 #include "src/base/hex.h"
 #include "src/base/printable.h"
@@ -133,15 +135,33 @@ void ReportRebuild(const Receiver& receiver, ChannelOutcome& outcome) {
   }
 }
 
-Result<std::string> FindAppTag(oci::Source& source, const api::SourceImage& image, const std::string& app_version,
-                               const std::stop_token& stop) {
-  const auto tags = source.ListTags(image.repository, stop);
+Result<ChartValues> ReadValuesOf(oci::Source& source, const api::SourceChannel& channel, const oci::HelmChart& chart,
+                                 const std::stop_token& stop) {
+  if (std::ranges::count(channel.images, api::SourceImage::Kind::kImageByValues, &api::SourceImage::kind) == 0)
+    return ChartValues{.app_versions = {{{}, chart.app_version}}};
+  const auto archive = oci::FetchChartArchive(source, channel.images.front().repository, chart, stop);
+  const auto files = archive ? oci::ReadChartDefaults(*archive) : Fail(archive.error());
+  auto values = files ? ReadChartValues(*files) : Fail(files.error());
+  if (!values) return Fail(std::move(values).error().While("read the chart's values"));
+  airlock::MergeValues(values->values, ParseJson(channel.chart.values).value_or(Json::object()));
+  return values;
+}
+
+Result<std::string> FindTagByChart(oci::Source& source, const api::SourceImage& image, const ChartValues& chart,
+                                   const std::stop_token& stop) {
+  const auto wanted = image.kind == api::SourceImage::Kind::kImageByValues
+                          ? FindTagInValues(chart, image)
+                          : TagInValues{chart.app_versions.at({}), true};
+  const auto tags = wanted ? source.ListTags(image.repository, stop) : Fail(wanted.error());
   if (!tags) return Fail(tags.error());
-  if (auto tag = TagOfAppVersion(image, *tags, app_version)) return *std::move(tag);
-  return Fail(
-      Error::NotFound(fmt::format("{} has no tag for the chart's appVersion \"{}\": check the image's tagFrom, or use "
-                                  "`kubectl rempart release create`",
-                                  image.repository, Printable(app_version, 128))));
+  const bool is_exact = !wanted->is_app_version && std::ranges::count(*tags, wanted->text) > 0;
+  if (is_exact && image.tag_pattern.empty()) return wanted->text;
+  if (auto tag = TagOfAppVersion(image, *tags, wanted->text)) return *std::move(tag);
+  if (is_exact) return wanted->text;
+  return Fail(Error::NotFound(
+      fmt::format("{} has no tag for the chart's {} \"{}\": check the image's tagFrom, or use "
+                  "`kubectl rempart release create`",
+                  image.repository, wanted->is_app_version ? "appVersion" : "value", Printable(wanted->text, 128))));
 }
 
 void AddProblem(const std::string& version, const Error& error, ChannelOutcome& outcome) {
@@ -167,6 +187,17 @@ void ReceiveNewest(const Receiver& receiver, const std::vector<OfferedVersion>& 
 
 }  // namespace
 
+std::string ClassicRepositoryAdvice(const std::string& url, const std::string& repository) {
+  const std::size_t slash = repository.rfind('/');
+  const std::string name = repository.substr(slash + 1);
+  return fmt::format(
+      "a chart must be in an OCI registry. To bring it in from a classic chart repository, run `helm pull {0} --repo "
+      "{1} "
+      "--version VERSION`, `helm push {0}-VERSION.tgz oci://REGISTRY{2}` and `cosign sign --key cosign.key "
+      "REGISTRY/{3}@DIGEST`, and add that key to the Airlock's spec.signatures",
+      name, url, slash == std::string::npos ? "" : "/" + repository.substr(0, slash), repository);
+}
+
 std::string ReasonOf(const Error& error) {
   if (error.kind == ErrorKind::kConflict && api::ReceptionProblem{.reason = error.reason}.BlocksPromotion())
     return error.reason;
@@ -189,6 +220,9 @@ Result<ChannelOffer> ListVersions(oci::Source& source, const api::SourceChannel&
   std::vector<std::vector<std::string>> tags;
   for (const api::SourceImage& image : channel.images) {
     auto listed = source.ListTags(image.repository, stop);
+    if (!listed && image.kind == api::SourceImage::Kind::kChart && listed.error().kind != ErrorKind::kTransient &&
+        listed.error().kind != ErrorKind::kDenied)
+      listed.error().message += "; " + ClassicRepositoryAdvice("URL", image.repository);
     if (!listed) return Fail(std::move(listed).error());
     std::erase_if(*listed, [](const std::string& tag) { return tag.starts_with("sha256-"); });  // cosign's
     tags.push_back(*std::move(listed));
@@ -202,10 +236,9 @@ Result<std::vector<api::ReleaseImage>> ResolveVersion(oci::Source& source, const
                                                       const OfferedVersion& version, const std::stop_token& stop) {
   using Kind = api::SourceImage::Kind;
   std::vector<api::ReleaseImage> images;
-  std::string app_version;
+  ChartValues values;
   for (const api::SourceImage& image : channel.images) {
-    auto tag = image.kind == Kind::kImageByAppVersion ? FindAppTag(source, image, app_version, stop)
-                                                      : version.tags.at(images.size());
+    auto tag = image.HasTagFromChart() ? FindTagByChart(source, image, values, stop) : version.tags.at(images.size());
     auto digest = tag ? source.ResolveTag(image.repository, *tag, stop) : Fail(tag.error());
     if (!digest) return Fail(std::move(digest).error());
     images.push_back({image.name, image.repository, *digest, *std::move(tag)});
@@ -218,7 +251,9 @@ Result<std::vector<api::ReleaseImage>> ResolveVersion(oci::Source& source, const
       return Fail(Error::Invalid(fmt::format("the version of the chart {}:{} differs from its tag: {}",
                                              image.repository, images.back().tag, Printable(chart->version, 128))));
     images.back().chart_version = chart->version;
-    app_version = chart->app_version;
+    auto read = ReadValuesOf(source, channel, *chart, stop);
+    if (!read) return Fail(std::move(read).error());
+    values = *std::move(read);
   }
   return images;
 }

@@ -50,6 +50,9 @@ struct Receiver {
   Status Refresh(const api::Release& release, ChannelOutcome& outcome) const;
 };
 
+// The commands that copy a chart from the HTTP repository at `url` to `repository` of a registry.
+std::string ClassicRepositoryAdvice(const std::string& url, const std::string& repository);
+
 // A condition's reason for an error of a registry: Unavailable, Denied, NotFound or Invalid.
 std::string ReasonOf(const Error& error);
 

@@ -29,7 +29,7 @@ ReceiverController::ReceiverController(const ReceptionDeps& deps)
       return;
     for (const auto& [channel, report] : after->reports) poll.Now({after->meta.key.name, channel});
     if (!after->reception) return;
-    for (const api::SourceChannel& channel : after->reception->channels) poll.Now({after->meta.key.name, channel.name});
+    for (const api::SourceChannel& channel : after->channels) poll.Now({after->meta.key.name, channel.name});
   });
   deps.stores.releases.AddListener([poll](const auto& before, const auto& after) {
     if (before && after) return;
@@ -44,8 +44,8 @@ Result<kube::Outcome> ReceiverController::Reconcile(kube::ReconcileContext& cont
   const auto airlock = deps_.stores.airlocks.Get({"", key.ns});
   if (!airlock || !airlock->Usable()) return kube::Outcome::AwaitChange();
   const api::Reception reception = airlock->reception.value_or(api::Reception());
-  const auto channel = std::ranges::find(reception.channels, key.name, &api::SourceChannel::name);
-  if (!reception.source || channel == reception.channels.end()) {
+  const api::SourceChannel* channel = airlock->FindChannel(key.name);
+  if (!reception.source || channel == nullptr) {
     const Status removed = airlock->reports.contains(key.name) ? Report(key, nullptr, context.stop()) : Status();
     return removed ? Result<kube::Outcome>(kube::Outcome::AwaitChange()) : Fail(removed.error());
   }

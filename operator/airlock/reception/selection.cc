@@ -95,7 +95,7 @@ std::vector<OfferedVersion> CommonVersions(const api::SourceChannel& channel,
   for (const auto& [key, first] : by_image.front()) {
     OfferedVersion offered{first.read.version, {}};
     for (std::size_t i = 0; i < by_image.size(); ++i) {
-      if (channel.images[i].kind == api::SourceImage::Kind::kImageByAppVersion)
+      if (channel.images[i].HasTagFromChart())
         offered.tags.emplace_back();
       else if (const auto it = by_image[i].find(key); it != by_image[i].end())
         offered.tags.push_back(it->second.tag);
@@ -125,7 +125,7 @@ std::string WhyNoVersion(const api::SourceChannel& channel, const std::vector<st
   std::vector<std::string> newest;
   for (std::size_t i = 0; i < tags.size(); ++i) {
     const api::SourceImage& image = channel.images.at(i);
-    if (image.kind == api::SourceImage::Kind::kImageByAppVersion) continue;
+    if (image.HasTagFromChart()) continue;
     const TagsByVersion versions = ReadTags(image, tags[i]);
     if (versions.empty())
       return fmt::format("no tag of {} {}{}: {} the channel's tagPattern", image.repository,

@@ -14,7 +14,7 @@ namespace rempart::reception {
 // A version that every image of a channel has a tag for.
 struct OfferedVersion {
   std::string version;
-  std::vector<std::string> tags;  // of each image; "" for one that goes by the chart's appVersion
+  std::vector<std::string> tags;  // of each image; "" for one whose tag comes from the chart
 };
 // Returns the versions in the channel's range, the newest first. `tags` has the tag list of each image.
 std::vector<OfferedVersion> CommonVersions(const api::SourceChannel& channel,

@@ -68,6 +68,15 @@ std::set<std::string> FindRunning(const std::string& digest, const std::vector<R
   return namespaces;
 }
 
+// The namespaces that a rollback leaves out. An exception never admits a release where its wave had not started.
+std::vector<std::string> ForwardNamespaces(const std::vector<Restriction>& restrictions, const cache::Caches& caches) {
+  std::vector<std::string> namespaces;
+  for (const Restriction& one : restrictions)
+    for (const std::string& ns : one.release->forward)
+      if (!one.by_waves && !one.release->started_waves.empty() && HadReached(one, ns, caches)) namespaces.push_back(ns);
+  return namespaces;
+}
+
 // One name for the digests of exactly these releases: an image that two share must not admit the others of either.
 std::string LinkOf(const std::vector<Restriction>& restrictions) {
   std::set<std::string> names;
@@ -162,6 +171,11 @@ api::ReleaseAdmission AdmissionPlanner::Of(const std::string& region) {
     auto& links = admission.restricted[digest] = {link};
     for (const std::string& ns : running_[region][digest] = FindRunning(digest, its, before[digest], caches_)) {
       admission.running[ns].insert(link);
+      released.insert(digest);
+    }
+    for (const std::string& ns : ForwardNamespaces(its, caches_)) {
+      links.insert(link + "/forward");
+      admission.waves[ns].insert(link + "/forward");
       released.insert(digest);
     }
     for (const auto& [release, airlock, by_waves] : its) {

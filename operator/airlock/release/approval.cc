@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "operator/airlock/release/status_json.h"
+#include "operator/airlock/release/terms.h"
 #include "src/base/json.h"
 #include "src/crypto/dsse.h"
 
@@ -39,6 +40,10 @@ Json Statement(const api::Release& release, const api::Airlock& airlock, std::st
                       {"version", release.version},
                       {"attempt", release.attempt}}}};
   if (release.chart) statement["predicate"]["chartVersion"] = release.chart->chart_version;
+  const api::ReleaseTerms terms = CurrentTerms(release, airlock);
+  if (terms.stops_on_failure) statement["predicate"]["onFailure"] = "Stop";
+  // They hold the images' tags, which come from an annotation, and which charts render by.
+  if (!terms.image_values.empty()) statement["predicate"]["imageValues"] = terms.image_values;
   if (const auto& urgent = release.urgent)
     statement["predicate"]["urgent"] = {
         {"reason", urgent->reason}, {"soak", FormatDuration(urgent->soak)}, {"ignoreWindows", urgent->ignore_windows}};
@@ -62,6 +67,9 @@ std::string Difference(Json wanted, Json found, std::optional<WallTime>& expires
                                    "les règles du sas, qui ont changé depuis")
                              : name;
   if (predicate->contains("urgent") && !wanted["predicate"].contains("urgent")) return "urgent";
+  if (predicate->contains("onFailure") && wanted["predicate"].contains("rules") &&
+      !wanted["predicate"].contains("onFailure"))
+    return "onFailure";
   for (const char* member : {"_type", "predicateType", "subject"})
     if (!found.contains(member) || found[member] != wanted[member])
       return member == std::string_view("subject") ? "images" : member;
@@ -150,8 +158,8 @@ Approval RecallApprovals(const api::Release& release, const api::Airlock& airloc
                          Language language) {
   if (recorded.empty() || recorded.front().key.empty()) {
     Json statement = Statement(release, airlock, cluster);
-    statement["predicate"].erase("rules");
-    statement["predicate"].erase("unsigned");  // which follows from the rules
+    for (const char* by_the_rules : {"rules", "unsigned", "onFailure", "imageValues"})
+      statement["predicate"].erase(by_the_rules);
     const auto found = CountSignatures(statement, airlock, approvals, WallTime{}, language).records;
     if (recorded.empty()) recorded = found;
     for (ApprovalRecord& record : recorded)

@@ -77,9 +77,8 @@ cache::ChildPtr FindChild(const cache::Caches& caches, const kube::ObjectKey& ke
   return nullptr;
 }
 
-cache::ChildPtr FindPlain(const cache::Caches& caches, const kube::ObjectKey& key) {
-  auto child = FindChild(caches, key);
-  return child && child->subscription ? child : nullptr;
+bool MayFollow(const cache::Caches& caches, const cache::ChildPtr& child) {
+  return child && (child->subscription || (child->helm && caches.HasSubscribers(child->meta.key.ns)));
 }
 
 bool LabelNamesChart(std::string_view label, const api::ReleaseImage& chart, bool version_is_reused) {
@@ -96,19 +95,18 @@ bool LabelNamesChart(std::string_view label, const api::ReleaseImage& chart, boo
   return suffix == own_suffix && !version_is_reused;
 }
 
-bool ShowsChart(const kube::Labels& labels, std::string_view annotation, const api::Release& release,
+bool ShowsChart(std::string_view label, std::string_view annotation, const api::Release& release,
                 const Stores& stores) {
   if (!release.chart) return true;
   const api::ReleaseImage& chart = *release.chart;
   if (!annotation.empty()) return annotation == chart.digest;
-  const auto label = labels.find(std::string(api::kHelmChartLabel));
-  if (label == labels.end() || !LabelNamesChart(label->second, chart, false)) return false;
+  if (!LabelNamesChart(label, chart, false)) return false;
   const auto reuses_version = [&](const api::ReleasePtr& other) {
     return other->channel == release.channel && other->chart && !other->released_into.empty() &&
            other->chart->chart_version == chart.chart_version && other->chart->digest != chart.digest &&
            CompareVersions(other->version, release.version) < 0;
   };
-  return LabelNamesChart(label->second, chart, std::ranges::any_of(stores.ReleasesOf(release.airlock), reuses_version));
+  return LabelNamesChart(label, chart, std::ranges::any_of(stores.ReleasesOf(release.airlock), reuses_version));
 }
 
 std::vector<ImageMatch> MatchImages(const api::Child& child, const api::UpdateSource* update,

@@ -43,15 +43,14 @@ kube::ObjectKey PlainKey(const api::Child& child);
 inline bool IsPlain(const kube::ObjectKey& follower) { return follower.name.contains('/'); }
 // The workload of such a key, or null.
 cache::ChildPtr FindChild(const cache::Caches& caches, const kube::ObjectKey& key);
-// The same, if it has a subscription.
-cache::ChildPtr FindPlain(const cache::Caches& caches, const kube::ObjectKey& key);
+// Whether a workload or a Job has a subscription, or may belong to the Helm release of one that has. False for null.
+bool MayFollow(const cache::Caches& caches, const cache::ChildPtr& child);
 
 // Whether a value of api::kHelmChartLabel names the chart. If an earlier chart had the same version, only a label with
 // the digest does. Pure.
 bool LabelNamesChart(std::string_view label, const api::ReleaseImage& chart, bool version_is_reused);
 // Whether a workload says that the release's chart installed it; true if the release has no chart.
-bool ShowsChart(const kube::Labels& labels, std::string_view annotation, const api::Release& release,
-                const Stores& stores);
+bool ShowsChart(std::string_view label, std::string_view annotation, const api::Release& release, const Stores& stores);
 
 struct ImageMatch {
   const api::ContainerImage* container;

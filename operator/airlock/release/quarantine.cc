@@ -97,7 +97,7 @@ std::optional<api::Condition> CheckReceiving(const api::Airlock& airlock, Deadli
   const api::Reception& reception = *airlock.reception;
   api::Condition condition{"Receiving", "True", "UpToDate",
                            "every channel is up to date with " + reception.source->host};
-  for (const api::SourceChannel& channel : reception.channels) {
+  for (const api::SourceChannel& channel : airlock.channels) {
     const auto report = airlock.reports.find(channel.name);
     if (report == airlock.reports.end() || deadlines.Passed(report->second.checked + 3 * reception.every + kLongPoll)) {
       condition = {

@@ -10,6 +10,7 @@
 #include "operator/airlock/release/admission.h"
 #include "operator/airlock/release/quarantine.h"
 #include "operator/airlock/release/status_json.h"
+#include "operator/airlock/release/terms.h"
 #include "operator/api/conditions.h"
 #include "operator/api/find_condition.h"
 #include "operator/api/kstatus.h"
@@ -176,6 +177,12 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector
   if (progress.state != State::kSuperseded) conditions.push_back({"Ready", outcome.status, state, message});
   if (quarantine && (held || quarantine->has_report))
     conditions.insert(conditions.end(), {quarantine->evaluated, quarantine->promoted});
+  if (const RollbackProblem& problem = progress.rollback_problem; !problem.reason.empty())
+    conditions.push_back({api::kRollbackHealthy, "False", problem.reason, problem.message});
+  else if (api::HasType(before, api::kRollbackHealthy))
+    conditions.push_back({api::kRollbackHealthy, "True", "Resolved",
+                          Say(facts.language, "no workload is down or waiting because of a rollback",
+                              "aucune charge de travail n'est en panne ou en attente à cause d'un retour arrière")});
   return conditions;
 }
 
@@ -187,11 +194,14 @@ void AddTransitionEvents(const ReleaseFacts& facts, const Json& before, const st
   for (const Condition& condition : conditions) {
     const bool repeats = condition.type == "Ready" || condition.type == "Stalled" || condition.type == "Reconciling";
     if (repeats || api::SaidBefore(before, condition)) continue;
-    if (condition.status != "True" && condition.type != "RolledOut" && !api::HasType(before, condition.type)) continue;
+    const bool of_rollback = condition.type == api::kRollbackHealthy;
+    if (condition.status != "True" && condition.type != "RolledOut" && !of_rollback &&
+        !api::HasType(before, condition.type))
+      continue;
     const bool on_its_way = facts.progress.state == State::kRollingOut || facts.progress.state == State::kWaiting ||
                             facts.progress.state == State::kPending;
-    const bool bad =
-        condition.type == "Evaluated" ? condition.status == "False" : condition.status != "True" && !on_its_way;
+    const bool bad = condition.type == "Evaluated" || of_rollback ? condition.status == "False"
+                                                                  : condition.status != "True" && !on_its_way;
     events.push_back({self, bad ? kube::Event::Type::kWarning : kube::Event::Type::kNormal, condition.reason,
                       condition.type, condition.message.empty() ? condition.reason : condition.message, std::nullopt});
   }
@@ -215,6 +225,9 @@ Progress ReadProgress(const api::Release& release) {
                                 "lastTransitionTime");
   if (IsWithdrawn(*state))
     progress.cause = MemberText(api::FindCondition(status, IsFinal(*state) ? "Stalled" : "Reconciling"), "message");
+  if (const Json& rollback = api::FindCondition(status, api::kRollbackHealthy);
+      MemberText(rollback, "status") == "False")
+    progress.rollback_problem = {MemberText(rollback, "reason"), MemberText(rollback, "message")};
   return progress;
 }
 
@@ -301,6 +314,7 @@ ReleaseStatusPlan PlanReleaseStatus(const ReleaseFacts& facts, WallTime now) {
   const bool began = !facts.approval.enough && !facts.progress.waves.empty();
   if (const auto records = began ? ReadRecordedApprovals(release) : facts.approval.records; !records.empty())
     status["approvals"] = ApprovalsJson(records);
+  if (facts.terms) status["approved"] = TermsJson(*facts.terms);
   if (facts.progress.since) status["since"] = FormatTime(*facts.progress.since);
   for (const VerifyingKey& key : keys)
     status["keys"].push_back({{"image", key.image},

@@ -40,6 +40,7 @@ struct ReleaseFacts {
   bool outdated = false;                  // a newer one of its channel has rolled out
   const api::Airlock* airlock = nullptr;  // null if it is missing or invalid
   bool in_quarantine = false;
+  std::optional<api::ReleaseTerms> terms{};  // for status.approved; unset leaves that alone
 
   bool Admitted() const {
     return release->Usable() && verification.result == Verification::kVerified && approval.enough && !in_quarantine;
@@ -56,7 +57,7 @@ struct ReleaseStatusPlan {
 };
 
 // Conditions: Verified, Approved, Released, RolledOut, Stalled, Reconciling, and Ready, which repeats RolledOut unless
-// the release is superseded. With a quarantine also Evaluated and Promoted.
+// the release is superseded. With a quarantine also Evaluated and Promoted. RollbackHealthy once that was False.
 ReleaseStatusPlan PlanReleaseStatus(const ReleaseFacts& facts, WallTime now);
 
 }  // namespace rempart::airlock

@@ -9,7 +9,7 @@ namespace rempart::airlock {
 namespace {
 
 Result<ImagesConfigMap> DecodeImagesConfigMap(kube::View object) {
-  constexpr std::size_t kMaxValue = 64 * 1024;  // above all that the operator writes
+  constexpr std::size_t kMaxValue = 512 * 1024;  // above all that the operator writes
   auto meta = kube::DecodeMeta(object);
   if (!meta) return Fail(std::move(meta).error().While("decode ConfigMap"));
   ImagesConfigMap map{*std::move(meta), {}};
@@ -21,8 +21,15 @@ Result<ImagesConfigMap> DecodeImagesConfigMap(kube::View object) {
   re2::StringPiece rest(listed.data(), listed.size());
   for (std::string ns; map.namespaces.size() < kMaxNamespaces && re2::RE2::FindAndConsume(&rest, entry, &ns);)
     map.namespaces.push_back(ns);
+  constexpr std::size_t kMaxInstalls = 20;
+  object["metadata"]["annotations"].ForEachMember([&](std::string_view key, kube::View value) {
+    if (map.installs.size() == kMaxInstalls) return;
+    if (auto install = api::ReadDeployAnnotation(key, value.Str())) map.installs.push_back(*std::move(install));
+  });
   return map;
 }
+
+constexpr std::string_view kAnyChart = "(chart)";  // no repository has this name
 
 std::string RepositoryKey(std::string_view airlock, std::string_view channel, std::string_view repository) {
   return fmt::format("{} {} {}", airlock, channel, repository);
@@ -44,6 +51,7 @@ Stores::Stores()
   });
   by_repository_ = releases.AddIndex([](const api::Release& r, const auto& emit) {
     for (const api::ReleaseImage& image : r.images) emit(RepositoryKey(r.airlock, r.channel, image.repository));
+    if (r.chart) emit(RepositoryKey(r.airlock, r.channel, kAnyChart));
   });
   by_release_ = approvals.AddIndex([](const api::ReleaseApproval& a, const auto& emit) { emit(a.release); });
   by_restored_ = approvals.AddIndex([](const api::ReleaseApproval& a, const auto& emit) {
@@ -65,6 +73,9 @@ std::vector<api::ReleasePtr> Stores::ReleasedWith(std::string_view digest) const
 }
 bool Stores::ChannelHas(std::string_view airlock, std::string_view channel, std::string_view repository) const {
   return releases.AnyByIndex(by_repository_, RepositoryKey(airlock, channel, repository));
+}
+bool Stores::ChannelHasChart(std::string_view airlock, std::string_view channel) const {
+  return ChannelHas(airlock, channel, kAnyChart);
 }
 
 }  // namespace rempart::airlock

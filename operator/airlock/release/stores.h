@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "operator/api/airlock.h"
+#include "operator/api/helm.h"
 #include "src/kube/runtime/store.h"
 
 namespace rempart::airlock {
@@ -15,7 +16,8 @@ namespace rempart::airlock {
 struct ImagesConfigMap {
   kube::Meta meta;
   kube::Labels data;
-  std::vector<std::string> namespaces{};  // api::kNamespacesAnnotation
+  std::vector<std::string> namespaces{};     // api::kNamespacesAnnotation
+  std::vector<api::HelmInstall> installs{};  // what `release deploy` reports
 };
 
 // Stands for a release's chart in ReleasedWith. A container cannot have it as its digest.
@@ -33,6 +35,7 @@ class Stores {
   std::vector<api::ReleasePtr> ReleasedWith(std::string_view digest) const;
   // Whether any release of the channel has an image of the repository.
   bool ChannelHas(std::string_view airlock, std::string_view channel, std::string_view repository) const;
+  bool ChannelHasChart(std::string_view airlock, std::string_view channel) const;
 
   kube::Store<api::Airlock> airlocks;
   kube::Store<api::Release> releases;

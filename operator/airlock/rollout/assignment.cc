@@ -13,11 +13,6 @@ constexpr Duration kTimeToWrite = std::chrono::seconds(30);
 // A workload that is unready when its wave starts gets this long to recover: only then can it fail with the release.
 constexpr Duration kTimeToRecover = std::chrono::minutes(2);
 
-// Checks every wave, because the workload's namespace may have moved since.
-bool FailedWith(const PlannedRelease& release, const Follower& follower) {
-  return std::ranges::any_of(release.now.waves, [&](const WaveProgress& wave) { return HasFailed(follower, wave); });
-}
-
 // It has no pod to disturb, and was never assigned a release.
 bool IsStarting(const Follower& follower) {
   return !follower.has_template || (follower.given.empty() && follower.idle && !follower.ready);
@@ -53,7 +48,8 @@ class WaveAssignment {
       }
       // To replace the pods of an unready workload costs no availability, unless others must move with it.
       const bool free = !follower->has_template || target == follower->runs || target == Kept(*follower) ||
-                        (!follower->ready && (!follower->shares_values || MustLeave(*follower)));
+                        (!follower->ready && (!follower->shares_values || MustLeave(*follower))) ||
+                        (Held(*follower) != nullptr && target == Held(*follower)->name());
       if (!free) {
         queue.emplace_back(follower, std::move(target));
         continue;
@@ -98,6 +94,11 @@ class WaveAssignment {
     return Find(follower.given.empty() ? follower.runs : follower.given);
   }
 
+  const PlannedRelease* Held(const Follower& follower) const {
+    const auto it = in_.holds.find(follower.key);
+    return it == in_.holds.end() ? nullptr : it->second.release;
+  }
+
   // Returns the assignment that changes nothing. Images that a tenant wrote count only if their release had reached the
   // wave.
   std::string Kept(const Follower& follower) const {
@@ -111,16 +112,21 @@ class WaveAssignment {
     const PlannedRelease* present = Present(follower);
     if (present == nullptr) return false;
     const bool valid = present == in_.current || present->now.state == State::kRolledOut || present->InProgress();
-    return !valid || FailedWith(*present, follower) || (IsStarting(follower) && Kept(follower).empty());
+    return !valid || present->FailedIn(follower) || (IsStarting(follower) && Kept(follower).empty());
   }
 
   std::string Target(const Follower& follower) const {
     const auto in_window = [&](const PlannedRelease& one) {
       return IsStarting(follower) || WindowIsOpen(in_.rule, *one.release);
     };
-    if (wave_ != nullptr && !HasFailed(follower, *wave_) &&
+    const PlannedRelease* held = Held(follower);
+    if (wave_ != nullptr && !HasFailed(follower, *wave_) && (held == nullptr || !held->NewerThan(in_.current)) &&
         (follower.runs == in_.current->name() || (in_.advances && in_window(*in_.current))))
       return in_.current->name();
+    if (held != nullptr) {
+      const PlannedRelease* present = Present(follower);
+      return present != nullptr && present->NewerThan(held) && !MustLeave(follower) ? Kept(follower) : held->name();
+    }
     const PlannedRelease* baseline = FindBaseline(in_.releases, in_.current, follower, in_.rule);
     if (baseline == nullptr) return Kept(follower);
     const bool catches_up = baseline->name() != follower.given && baseline->NewerThan(Present(follower)) &&
@@ -134,6 +140,12 @@ class WaveAssignment {
     if (!follower.has_template || wanted.empty() || follower.ReadyWith(wanted)) return false;
     const Duration fail_after = in_.rule.fail_after;
     const bool is_current = wave_ != nullptr && wanted == in_.current->name();
+    // The others wait to see whether the rollback has broken it.
+    if (const PlannedRelease* left = Find(follower.came_from);
+        left != nullptr && left->Withdrawn() && !is_current && follower.runs == wanted && !follower.ready &&
+        !follower.changed && follower.obstacle == Obstacle::kNone &&
+        !deadlines_.Passed(follower.given_since + 2 * fail_after))
+      return true;
     if (follower.arrived)
       return is_current && IsSuspect(follower, *wave_) && !JoinedLate(follower, wave_->started) &&
              (follower.crashing ||
@@ -174,6 +186,10 @@ const WaveProgress* PlannedRelease::StartedWave(const std::string& wave) const {
   return it == now.waves.end() || it->state == WaveState::kWaiting ? nullptr : &*it;
 }
 
+bool PlannedRelease::FailedIn(const Follower& follower) const {
+  return std::ranges::any_of(now.waves, [&](const WaveProgress& wave) { return HasFailed(follower, wave); });
+}
+
 const PlannedRelease* FindBaseline(const std::vector<PlannedRelease>& newest_first, const PlannedRelease* current,
                                    const Follower& follower, const WaveRule& rule) {
   const PlannedRelease* failed_with = nullptr;
@@ -181,7 +197,10 @@ const PlannedRelease* FindBaseline(const std::vector<PlannedRelease>& newest_fir
   for (const PlannedRelease& one : newest_first) {
     has_withdrawn = has_withdrawn || (one.Withdrawn() && (one.name() == follower.given || one.name() == follower.runs));
     if (&one == current || one.Withdrawn()) continue;
-    if (FailedWith(one, follower)) {
+    // An abort of its successor does not cross a release that stopped in this wave.
+    if (has_withdrawn && one.stops && one.now.state == State::kStopped && one.StartedWave(rule.name) != nullptr)
+      return &one;
+    if (one.FailedIn(follower) && !one.stops) {
       if (failed_with == nullptr && one.now.state == State::kRolledOut) failed_with = &one;
       continue;
     }

@@ -2,6 +2,8 @@
 // any thread.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -13,7 +15,8 @@ namespace rempart::airlock {
 // A release while its channel is planned.
 struct PlannedRelease {
   const Candidate* release;
-  Progress now;  // at first, what its status says of this attempt
+  Progress now;        // at first, what its status says of this attempt
+  bool stops = false;  // on failure: by its own terms, or since a rollback would cross a release that stopped
 
   const std::string& name() const { return release->name; }
   bool NewerThan(const PlannedRelease* other) const {
@@ -24,7 +27,19 @@ struct PlannedRelease {
   bool InProgress() const;
   // Null if that wave has not started.
   const WaveProgress* StartedWave(const std::string& wave) const;
+  // Checks every wave, because the workload's namespace may have moved since.
+  bool FailedIn(const Follower& follower) const;
 };
+
+// A workload keeps a release, or gets it back, although it would otherwise roll back. See rollback_holds.h.
+struct RollbackHold {
+  enum class Reason : std::uint8_t { kExcepted, kStopsOnFailure, kWouldDeleteData, kRollbackStopped };
+
+  const PlannedRelease* release;
+  Reason reason;
+  std::string data{};  // as DeletableData::name
+};
+using RollbackHolds = std::map<kube::ObjectKey, RollbackHold>;  // by follower
 
 // Returns the release that a workload runs unless `current` reaches it, and that it rolls back to; null for none.
 const PlannedRelease* FindBaseline(const std::vector<PlannedRelease>& newest_first, const PlannedRelease* current,
@@ -36,6 +51,7 @@ struct AssignmentInput {
   bool advances;                                // further workloads of this wave may get it
   const WaveRule& rule;
   const FollowerList& followers;
+  const RollbackHolds& holds;
 };
 
 // Adds the wave to `plan.give` and `plan.due`.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -19,8 +20,28 @@ std::string NamespaceOfEntry(const std::string& entry) { return entry.substr(0, 
 
 bool IsExcused(const Follower& follower, const WaveProgress& wave) {
   return follower.has_template && !follower.ready &&
-         (follower.changed || (!follower.arrived && JoinedLate(follower, wave.started)) ||
+         (follower.changed || (!follower.arrived && !follower.added_by_chart && JoinedLate(follower, wave.started)) ||
           std::ranges::count(wave.excused, follower.key.ToString()) > 0);
+}
+
+std::map<std::string, int> CountFailuresByNamespace(const WaveProgress& wave) {
+  std::map<std::string, int> counts;
+  for (const auto& [name, entry] : wave.workloads)
+    if (entry.standing == Standing::kFailed) ++counts[NamespaceOfEntry(name)];
+  return counts;
+}
+
+std::string DescribeInstallFailure(const InstallFailure& failure, api::Language language) {
+  switch (failure.cause) {
+    case InstallFailure::Cause::kJob:
+      return Say(language, "the chart's {} failed", "{} du chart a échoué", failure.object);
+    case InstallFailure::Cause::kIncomplete:
+      return Say(language, "Helm upgraded only a part of the chart, and not {}",
+                 "Helm n'a mis à jour qu'une partie du chart, sans {}", failure.object);
+    case InstallFailure::Cause::kHelm:
+      break;
+  }
+  return Say(language, "Helm failed to install the chart", "Helm n'a pas pu installer le chart");
 }
 
 class WaveStep {
@@ -84,6 +105,7 @@ class WaveStep {
   }
 
   bool Fails(const Follower& follower) {
+    if (InstallFailed(follower, release_, wave_, deadlines_)) return true;
     if (!ChangedByRelease(follower)) return false;
     if (PodsKeepFailing(follower)) return true;
     if (follower.ready) return follower.failed;
@@ -101,8 +123,7 @@ class WaveStep {
       if (follower->shares_values) with_values.insert(follower->key.ns);
       if (known) continue;
       if (first == nullptr) first = follower;
-      const char* reason = follower->failed ? "RolloutFailed" : "NotReady";
-      Name(*follower, Standing::kFailed, PodsKeepFailing(*follower) ? "PodsFailed" : reason);
+      Name(*follower, Standing::kFailed, FailureReason(*follower));
     }
     for (const Follower* follower : in_.followers)
       if (follower->shares_values && with_values.contains(follower->key.ns) && !HasFailed(*follower, wave_))
@@ -110,7 +131,9 @@ class WaveStep {
     MergeFailures();
     if (first == nullptr) return;
     const auto namespaces = FailedNamespaces();
-    const bool all = wave_.state != WaveState::kDone && std::ranges::all_of(in_.followers, [&](const Follower* one) {
+    // A first install that failed early says nothing of the namespaces that have not installed yet.
+    const bool all = wave_.state != WaveState::kDone && first->has_template &&
+                     std::ranges::all_of(in_.followers, [&](const Follower* one) {
                        const bool without_pods =
                            one->idle && one->ready && (rule_.allow_no_pods || namespaces.contains(one->key.ns));
                        return HasFailed(*one, wave_) || without_pods ||
@@ -128,7 +151,15 @@ class WaveStep {
                           " ({} espaces de noms en échec, maxFailures en permet {})", failed, budget);
   }
 
+  const char* FailureReason(const Follower& follower) {
+    if (InstallFailed(follower, release_, wave_, deadlines_)) return "InstallFailed";
+    if (PodsKeepFailing(follower)) return "PodsFailed";
+    return follower.failed ? "RolloutFailed" : "NotReady";
+  }
+
   std::string WhyFailed(const Follower& follower) {
+    if (follower.install_failure && InstallFailed(follower, release_, wave_, deadlines_))
+      return DescribeInstallFailure(*follower.install_failure, in_.language);
     if (PodsKeepFailing(follower))
       return Say(in_.language, "its pods keep failing ({})", "ses pods échouent sans cesse ({})", follower.pod_failure);
     if (follower.failed) return Say(in_.language, "its rollout failed", "son déploiement a échoué");
@@ -144,18 +175,8 @@ class WaveStep {
       if (count > most) wave_.workloads[ns + "/*"] = {Standing::kFailed, "NotReady", ""};
   }
 
-  std::map<std::string, int> FailedNamespaces() const {
-    std::map<std::string, int> counts;
-    for (const auto& [name, entry] : wave_.workloads)
-      if (entry.standing == Standing::kFailed) ++counts[NamespaceOfEntry(name)];
-    return counts;
-  }
-
-  std::size_t Budget() const {
-    auto namespaces = FailedNamespaces();  // also those that deleted their workloads since
-    for (const Follower* follower : in_.followers) namespaces.try_emplace(follower->key.ns);
-    return std::min<std::size_t>(rule_.max_failures.Of(static_cast<int>(namespaces.size())), kMaxNamedWorkloads);
-  }
+  std::map<std::string, int> FailedNamespaces() const { return CountFailuresByNamespace(wave_); }
+  std::size_t Budget() const { return FailureBudget(rule_, wave_, in_.followers); }
 
   void CountWorkloads() {
     wave_.updated = wave_.total = wave_.unnamed = 0;
@@ -184,7 +205,7 @@ class WaveStep {
   }
 
   bool Proves(const Follower& follower) const {
-    if (follower.lacks_chart) return false;
+    if (follower.lacks_chart || follower.installing) return false;
     if (follower.idle) return rule_.allow_no_pods && follower.ReadyWith(release_);
     if (follower.ready || follower.moving || follower.obstacle != Obstacle::kNone)
       return follower.updated || Arrived(follower);
@@ -192,11 +213,13 @@ class WaveStep {
     return Arrived(follower) && IsSuspect(follower, wave_);
   }
 
-  bool Arrived(const Follower& follower) const { return follower.arrived && follower.given == release_; }
+  bool Arrived(const Follower& follower) const {
+    return follower.arrived && follower.given == release_ && !follower.installing;
+  }
 
   void Count(const Follower& follower) {
     ++wave_.total;
-    if (follower.ReadyWith(release_)) {
+    if (follower.ReadyWith(release_) && !follower.installing) {
       if (follower.lacks_chart && !wave_.soak_started) without_chart_ = true;
       ++wave_.updated;
       return;
@@ -289,6 +312,7 @@ class WaveStep {
     if (!Follow(soak_plan) || !soak_plan.until) return;
     wave_.soak_until = soak_plan.until;
     if (soak_plan.over && !in_.held && !AwaitSuspects(*soak_plan.until)) {
+      if (AwaitUnrunImages()) return;
       wave_.state = WaveState::kDone;
       wave_.soak_until.reset();
       return;
@@ -302,13 +326,50 @@ class WaveStep {
     bool any = false;
     for (const Follower* follower : in_.followers) {
       if (!ChangedByRelease(*follower) || HasFailed(*follower, wave_)) continue;
-      const bool suspect = follower->crashing || (IsSuspect(*follower, wave_) && follower->since <= end);
+      // `end` has whole seconds.
+      const bool suspect = follower->crashing || (IsSuspect(*follower, wave_) &&
+                                                  std::chrono::floor<std::chrono::seconds>(follower->since) <= end);
       // Crashes must span failAfter, and the one that completes it can come up to failAfter later.
       if (!suspect || deadlines_.Passed(end + (follower->crashing ? 2 : 1) * rule_.fail_after)) continue;
       Name(*follower, Standing::kBlocking, follower->crashing ? "Restarting" : "NotReady");
       any = true;
     }
     return any;
+  }
+
+  // Returns whether the wave waits for a changed image that its workloads use, and that has never run.
+  bool AwaitUnrunImages() {
+    bool waits = false;
+    for (const std::string& image : in_.unrun_images) {
+      FollowerList users;
+      std::ranges::copy_if(in_.followers, std::back_inserter(users), [&](const Follower* one) {
+        return std::ranges::count(one->images, image) > 0 && !HasFailed(*one, wave_) &&
+               !(rule_.allow_no_pods && one->ReadyWith(release_));
+      });
+      if (users.empty()) continue;
+      const bool skips = MaySkip(users);
+      for (const Follower* one : users) Name(*one, skips ? Standing::kLeftOut : Standing::kBlocking, "ImageNeverRan");
+      if (skips || std::exchange(waits, true)) continue;
+      message_ =
+          Say(in_.language,
+              "wave {} is waiting: the changed image {} has never run. Run it once, or set the wave's allowNoPods",
+              "la vague {} attend : l'image modifiée {} n'a jamais tourné. Lancez-la une fois, ou activez "
+              "allowNoPods",
+              rule_.name, image);
+    }
+    return waits;
+  }
+
+  // An image that only one tenant uses, or no more than the failure budget, must not hold up the others for ever.
+  bool MaySkip(const FollowerList& users) {
+    std::set<std::string> namespaces;
+    for (const Follower* one : users) namespaces.insert(one->key.ns);
+    const auto proves_without_it = [&](const Follower* one) {
+      return !namespaces.contains(one->key.ns) && one->runs == release_ && !HasFailed(*one, wave_) && Proves(*one);
+    };
+    return namespaces.size() <= std::max<std::size_t>(Budget(), 1) &&
+           std::ranges::any_of(in_.followers, proves_without_it) &&
+           deadlines_.Passed(wave_.soak_started.value_or(WallTime{}) + rule_.fail_after);
   }
 
   void Recheck() {
@@ -394,11 +455,25 @@ bool HasFailed(const Follower& follower, const WaveProgress& wave) {
          wave.workloads.contains(follower.key.ns + "/*");
 }
 
+bool InstallFailed(const Follower& follower, const std::string& release, const WaveProgress& wave,
+                   Deadlines& deadlines) {
+  const auto& failure = follower.install_failure;
+  return failure && failure->release == release && failure->began >= wave.started.value_or(WallTime{}) &&
+         deadlines.Passed(failure->counts_from);
+}
+
+std::size_t FailureBudget(const WaveRule& rule, const WaveProgress& wave, const FollowerList& followers) {
+  auto namespaces = CountFailuresByNamespace(wave);  // also those that deleted their workloads since
+  for (const Follower* follower : followers) namespaces.try_emplace(follower->key.ns);
+  return std::min<std::size_t>(rule.max_failures.Of(static_cast<int>(namespaces.size())), kMaxNamedWorkloads);
+}
+
 bool IsOverdue(const Follower& follower, const WaveRule& rule, Deadlines& deadlines) {
   return deadlines.Passed(std::max(follower.given_since, follower.progressed) + rule.fail_after);
 }
 
 std::string ReasonOf(const Follower& follower, const std::string& release) {
+  if (follower.installing && follower.given == release && follower.ready) return "Installing";
   if (follower.runs != release && follower.obstacle != Obstacle::kReverted) {
     if (follower.given != release) return "Queued";
     return follower.owner_writes ? "WaitsForOwner" : "ImageNotApplied";

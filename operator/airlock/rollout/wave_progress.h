@@ -2,12 +2,14 @@
 //
 // A wave is updated until each workload was ready with the release once, has failed, or made no progress for failAfter.
 // Then it soaks, and never returns to updating. The soak counts while a pod runs the release and the metric checks
-// pass.
+// pass. The wave ends once each changed image that it uses has run.
 //
 // A workload fails only by pods that have the release's images and stay unready or keep failing, although it was ready
-// before and nobody changed it. The wave breaks when workloads fail in more namespaces than its budget allows.
+// before and nobody changed it, or by a failed Helm upgrade. The wave breaks when workloads fail in more namespaces
+// than its budget allows.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,7 +28,8 @@ struct WaveInput {
   bool its_turn = false;          // the waves before it are done
   bool held = false;              // it may neither start nor end
   api::Language language = api::Language::kEnglish;
-  std::string_view replaces{};  // the newest release that has rolled out; "" for none
+  std::string_view replaces{};                  // the newest release that has rolled out; "" for none
+  std::span<const std::string> unrun_images{};  // the release's changed images that no workload of any wave has run
 };
 
 struct WaveResult {
@@ -43,6 +46,11 @@ bool JoinedLate(const Follower& follower, std::optional<WallTime> began);
 // Pods of the release are unready, and no other cause is known.
 bool IsSuspect(const Follower& follower, const WaveProgress& wave);
 bool HasFailed(const Follower& follower, const WaveProgress& wave);
+// Whether Helm failed to install `release` there since the wave started.
+bool InstallFailed(const Follower& follower, const std::string& release, const WaveProgress& wave,
+                   Deadlines& deadlines);
+// In how many namespaces of the wave a release, or its rollback, may fail.
+std::size_t FailureBudget(const WaveRule& rule, const WaveProgress& wave, const FollowerList& followers);
 // Whether the workload has made no progress with its assigned release for failAfter.
 bool IsOverdue(const Follower& follower, const WaveRule& rule, Deadlines& deadlines);
 // Why it is not ready with `release`, for the status.

@@ -3,9 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "operator/airlock/rollout/assignment.h"
+#include "operator/airlock/rollout/rollback_holds.h"
 
 namespace rempart::airlock {
 namespace {
@@ -29,11 +32,22 @@ class Round {
       const auto order = CompareVersions(a.release->version, b.release->version);
       return order != 0 ? order > 0 : a.name() < b.name();
     });
+    bool crosses_stop = false;  // a rollback from here would pass a release that has stopped, or may yet
+    for (PlannedRelease& one : std::views::reverse(releases_)) {
+      one.stops = one.release->stops_on_failure || crosses_stop;
+      if (one.Withdrawn()) continue;
+      if (one.now.state == State::kRolledOut) crosses_stop = false;
+      if (one.now.state == State::kStopped || one.InProgress() || (one.release->attempt > 1 && !IsFinal(one.now.state)))
+        crosses_stop = one.stops;
+    }
   }
 
   ChannelPlan Plan() {
     proven_ =
         FindNewest([](const PlannedRelease& one) { return one.now.state == State::kRolledOut && !one.Withdrawn(); });
+    const RollbackGuard guard{waves_, by_wave_, releases_, deadlines_, language_};
+    for (PlannedRelease& one : releases_) guard.Watch(one);
+    holds_ = guard.FindHolds();
     for (PlannedRelease& one : releases_)
       if (one.Withdrawn()) RollBack(one);
     current_ = FindCurrent();
@@ -44,7 +58,9 @@ class Round {
     if (proven_ != nullptr && current_ == nullptr) UpdateLeftOut(*proven_);
     for (PlannedRelease& one : releases_)
       if (one.now.state != one.release->before.state || !one.now.since) one.now.since = deadlines_.second();
+    holds_ = guard.FindHolds();  // a wave may have broken since
     Assign();
+    for (PlannedRelease& one : releases_) ReportProblem(one, guard.FindProblem(one, holds_));
     for (PlannedRelease& one : releases_) {
       BoundLists(one.now.waves);
       if (!IsWithdrawn(one.now.state)) one.now.cause.clear();
@@ -66,6 +82,55 @@ class Round {
   const PlannedRelease* RollbackTarget(const PlannedRelease& from) {
     return FindNewest(
         [&](const PlannedRelease& one) { return &one == proven_ || (one.InProgress() && from.NewerThan(&one)); });
+  }
+
+  const RollbackHold* HoldOf(const Follower& follower, const PlannedRelease& release) const {
+    const auto it = holds_.find(follower.key);
+    return it != holds_.end() && it->second.release == &release ? &it->second : nullptr;
+  }
+
+  void ReportProblem(PlannedRelease& one, RollbackProblem problem) const {
+    if (one.Withdrawn() && !problem.reason.empty()) {
+      if (one.now.cause.empty()) one.now.cause = one.now.message;
+      one.now.message += Say(language_, "; ", " ; ") + problem.message;
+    }
+    one.now.rollback_problem = std::move(problem);
+  }
+
+  std::vector<std::string> FindUnrunImages(const Candidate& release) const {
+    std::vector<std::string> images = release.changed_images;
+    for (const Follower& follower : followers_)
+      if (!images.empty() && follower.has_run && follower.runs == release.name)
+        std::erase_if(images, [&](const std::string& one) { return std::ranges::count(follower.images, one) > 0; });
+    return images;
+  }
+
+  // Without the workloads that keep a newer release, and so never get this one.
+  FollowerList ReachedBy(const PlannedRelease& one, std::size_t wave) const {
+    FollowerList followers;
+    std::ranges::copy_if(by_wave_[wave], std::back_inserter(followers), [&](const Follower* follower) {
+      const auto hold = holds_.find(follower->key);
+      return hold == holds_.end() || !hold->second.release->NewerThan(&one);
+    });
+    return followers;
+  }
+
+  void FailRelease(PlannedRelease& one, const std::string& why) {
+    const PlannedRelease* target = RollbackTarget(one);
+    one.now.state = target != nullptr && !one.stops ? State::kRollingBack : State::kStopped;
+    if (target == nullptr)
+      one.now.message = why + Say(language_, "; there is no earlier release to roll back to",
+                                  " ; aucune version antérieure à laquelle revenir");
+    else if (one.release->stops_on_failure)
+      one.now.message = why + Say(language_, "; nothing rolls back, because the release has onFailure: Stop",
+                                  " ; aucun retour arrière, car la version a onFailure: Stop");
+    else if (one.stops)
+      one.now.message =
+          why + Say(language_, "; nothing rolls back, because an unfinished earlier release has onFailure: Stop",
+                    " ; aucun retour arrière, car une version antérieure inachevée a onFailure: Stop");
+    else
+      one.now.message = why + Say(language_, "; workloads roll back to {}", " ; les charges de travail reviennent à {}",
+                                  target->name());
   }
 
   PlannedRelease* FindCurrent() {
@@ -98,10 +163,12 @@ class Round {
     std::vector<WaveProgress> waves;
     std::vector<MetricQuery> queries;
     const std::string replaces = proven_ != nullptr ? proven_->name() : "";
+    const std::vector<std::string> unrun_images = FindUnrunImages(release);
     for (std::size_t i = 0; i < waves_.size(); ++i) {
       const WaveRule& rule = waves_[i];
       const WaveProgress* before = one.StartedWave(rule.name);
-      WaveResult result = AdvanceWave({rule, release, by_wave_[i], its_turn, held, language_, replaces},
+      const FollowerList followers = ReachedBy(one, i);
+      WaveResult result = AdvanceWave({rule, release, followers, its_turn, held, language_, replaces, unrun_images},
                                       before != nullptr ? *before : WaveProgress{.name = rule.name}, deadlines_);
       const bool done = result.progress.state == WaveState::kDone;
       held = held || (done && !result.message.empty());
@@ -115,12 +182,7 @@ class Round {
     }
     one.now.waves = std::move(waves);
     if (!broken.empty()) {
-      const PlannedRelease* target = RollbackTarget(one);
-      one.now.state = target != nullptr ? State::kRollingBack : State::kStopped;
-      one.now.message = broken + (target != nullptr ? Say(language_, "; workloads roll back to {}",
-                                                          " ; les charges de travail reviennent à {}", target->name())
-                                                    : Say(language_, "; there is no earlier release to roll back to",
-                                                          " ; aucune version antérieure à laquelle revenir"));
+      FailRelease(one, broken);
     } else if (its_turn && !held) {
       one.now.state = State::kRolledOut;
       proven_ = &one;
@@ -184,6 +246,7 @@ class Round {
     // A rollback that has ended never begins again, whatever tenants write.
     const auto blocks = [&](const Follower& follower) {
       if (was == State::kAborted || was == State::kRolledBack || !has_it(follower)) return false;
+      if (HoldOf(follower, one) != nullptr) return false;
       if (was == State::kRollingBack && JoinedLate(follower, one.now.since)) return false;
       const WaveRule& rule = waves_[follower.wave];
       if (FindBaseline(releases_, nullptr, follower, rule) == nullptr) return false;
@@ -194,15 +257,23 @@ class Round {
     const bool may_wait =
         was != State::kAborted && was != State::kRolledBack && one.now.attempt == one.release->attempt;
     const auto keeps_pod = [&](const Follower& follower) {
-      return may_wait && follower.unproven_pods.contains(one.name()) &&
+      return may_wait && follower.unproven_pods.contains(one.name()) && HoldOf(follower, one) == nullptr &&
              !(was == State::kRollingBack && JoinedLate(follower, one.now.since) && has_it(follower)) &&
              FindBaseline(releases_, nullptr, follower, waves_[follower.wave]) != nullptr;
+    };
+    // So does a hold that waits for a decision.
+    const auto awaits_decision = [&](const Follower& follower) {
+      const RollbackHold* hold = HoldOf(follower, one);
+      return may_wait && hold != nullptr && hold->reason != RollbackHold::Reason::kExcepted;
     };
     const auto reason_of = [&](const Follower& follower) -> std::string {
       const std::string reason = follower.given == one.name() ? "Queued" : ReasonOf(follower, follower.given);
       return reason == "NotReady" && keeps_pod(follower) ? "PodLeftBehind" : reason;
     };
     RenameWorkloads(one, [&](const Follower& follower, bool was_named) -> std::optional<NamedWorkload> {
+      if (const RollbackHold* hold = HoldOf(follower, one))
+        return NamedWorkload{awaits_decision(follower) ? Standing::kBlocking : Standing::kLeftOut,
+                             ToString(hold->reason), follower.runs};
       if (!has_it(follower) && !keeps_pod(follower) && (!was_named || follower.updated)) return std::nullopt;
       return NamedWorkload{blocks(follower) || keeps_pod(follower) ? Standing::kBlocking : Standing::kLeftOut,
                            reason_of(follower), follower.runs};
@@ -210,7 +281,8 @@ class Round {
     const PlannedRelease* target = RollbackTarget(one);
     const bool is_writing = target != nullptr && std::ranges::any_of(followers_, blocks);
     const auto keeper = target != nullptr ? std::ranges::find_if(followers_, keeps_pod) : followers_.end();
-    const bool rolling_back = is_writing || keeper != followers_.end();
+    const bool rolling_back = is_writing || keeper != followers_.end() ||
+                              (target != nullptr && std::ranges::any_of(followers_, awaits_decision));
     rolls_back_ = rolls_back_ || is_writing;
     one.now.state = rolling_back ? State::kRollingBack : aborted ? State::kAborted : State::kRolledBack;
     if (one.release->aborted)
@@ -281,8 +353,10 @@ class Round {
   void Assign() {
     for (std::size_t i = 0; i < waves_.size(); ++i) {
       deadlines_.Add(waves_[i].window.changes);
-      AssignWave({releases_, current_, i < open_waves_, waves_[i], by_wave_[i]}, deadlines_, plan_);
+      AssignWave({releases_, current_, i < open_waves_, waves_[i], by_wave_[i], holds_}, deadlines_, plan_);
     }
+    for (const auto& [key, hold] : holds_)
+      if (plan_.give.at(key) == hold.release->name()) plan_.held.insert(key);
     if (current_ == nullptr) return;
     // A release is not blamed for a workload that gets it while unready, or that has never run an earlier one.
     for (const Follower& follower : followers_)
@@ -301,6 +375,7 @@ class Round {
   PlannedRelease* current_ = nullptr;  // that is rolling out
   std::size_t open_waves_ = 0;         // in how many further workloads may get it
   bool rolls_back_ = false;            // templates are being rolled back, so no release starts
+  RollbackHolds holds_;
   ChannelPlan plan_;
 };
 

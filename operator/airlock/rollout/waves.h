@@ -2,16 +2,20 @@
 // time, and returns each workload's release. Pure; any thread.
 //
 // One release of a channel rolls out at a time, and versions only grow. Newer ones wait, unless they are urgent. If a
-// wave breaks (wave_progress.h), the release is rolled back everywhere, or stops where there is no earlier one. It is
-// not retried until its attempt is raised.
+// wave breaks (wave_progress.h), the release is rolled back everywhere, but where that would do harm
+// (rollback_holds.h). It stops instead if its approvers asked for that, or if there is no earlier one. It is not
+// retried until its attempt is raised.
 //
 // Only signatures and the Releases' own statuses start or supersede a release. Followers are written by tenants: they
 // can delay a wave for a bounded time, or use up its failure budget, and nothing else.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +52,23 @@ enum class Obstacle {
   kReverted,      // somebody keeps changing its images back
 };
 
+// Helm did not finish installing a release.
+struct InstallFailure {
+  enum class Cause : std::uint8_t { kHelm, kJob, kIncomplete };
+
+  std::string release;
+  Cause cause = Cause::kHelm;
+  std::string object{};              // the Job, or the workload that was not upgraded
+  WallTime began = WallTime::max();  // a failure from before the wave started belongs to an earlier attempt
+  WallTime counts_from{};
+};
+
+// The newest claim or CRD that Helm deletes if the chart that it installs next lacks it.
+struct DeletableData {
+  std::string name;  // "persistentvolumeclaim/uploads"; "" if the operator cannot tell
+  WallTime created = WallTime::max();
+};
+
 // A workload that follows the channel and is in a wave.
 struct Follower {
   kube::ObjectKey key;        // a TenantWorkload's, or with a name like "deployment/web"
@@ -80,9 +101,24 @@ struct Follower {
   std::map<std::string, std::string> unproven_pods{};
   bool lacks_chart =
       false;  // a TenantWorkload with the images of `runs`, which that release's new chart did not install
+  // By name: the images of the channel that it uses, and whether it has run those of `runs`.
+  std::vector<std::string> images{};
+  bool has_run = false;
+  // The release that it ran before `runs`, while that change is watched. After a restart that is not known.
+  std::string came_from{};
+  bool came_from_unknown = false;
+  bool added_by_chart = false;   // an upgrade of its healthy Helm release created it
+  bool installing = false;       // Helm, or one of the chart's Jobs, is still at work on `given`
+  bool leaves_bad_pods = false;  // a StatefulSet whose unready pods come from a release that it had to leave
+  // On one workload of each Helm release.
+  std::optional<InstallFailure> install_failure{};
+  std::optional<DeletableData> data{};
 
   bool ReadyWith(const std::string& release) const { return runs == release && ready && updated; }
 };
+
+// How long a workload is watched after its release changed. It covers the longest time that a failure takes to count.
+inline Duration WatchTime(Duration fail_after) { return std::max<Duration>(4 * fail_after, std::chrono::minutes(10)); }
 
 using State = api::ReleaseState;
 using api::IsFinal;
@@ -120,13 +156,20 @@ struct WaveProgress {
   bool operator==(const WaveProgress&) const = default;
 };
 
+// Why the condition api::kRollbackHealthy is False.
+struct RollbackProblem {
+  std::string reason, message;  // "" for none
+  bool operator==(const RollbackProblem&) const = default;
+};
+
 struct Progress {
   State state = State::kPending;
   int attempt = 0;  // that the state is of; 0: there is no status yet
   std::vector<WaveProgress> waves;
   std::string message;              // what it waits for, or why it is where it is
   std::optional<WallTime> since{};  // when it entered the state
-  std::string cause{};              // of a rollback: the message without the advice that each plan adds anew
+  std::string cause{};              // of a rollback: the message without the advice that each plan adds
+  RollbackProblem rollback_problem{};
   bool operator==(const Progress&) const = default;
 };
 
@@ -139,6 +182,10 @@ struct Candidate {
   std::vector<MetricResult> answers{};  // results that the status may not have yet
   std::optional<api::Urgency> urgent{};
   bool has_chart = false;
+  WallTime created{};
+  bool stops_on_failure = false, forces_rollback = false;
+  std::vector<std::string> forward{};         // namespaces that its rollback leaves out
+  std::vector<std::string> changed_images{};  // by name: those that no release has rolled out
 };
 
 // A metric check whose query is due.
@@ -153,6 +200,7 @@ struct ChannelPlan {
       give;  // the release that each workload is to run; "" for none: what is there stays
   std::map<std::string, Progress> releases;  // by name
   std::vector<std::string> due;              // by wave: what a new workload gets; "" for nothing
+  std::set<kube::ObjectKey> held;            // workloads that keep a release instead of rolling back
   std::vector<MetricQuery> queries;
   std::string rollback_target;            // the release to roll back to during a rollout; "" for none
   std::optional<Duration> requeue_after;  // when time alone changes the plan

@@ -13,10 +13,6 @@
 namespace rempart::cli {
 namespace {
 
-std::string HookOf(const Json& object) {
-  return TextOrEmpty(ValueAt(object, {"metadata", "annotations", "helm.sh/hook"}));
-}
-
 // Removes what changes with every version or render, and grants nothing.
 // NOLINTNEXTLINE(misc-no-recursion): the manifest reader bounds the depth
 void RemoveNoise(Json& value) {
@@ -169,6 +165,15 @@ bool ContainsPattern(const std::string& text, const re2::RE2& pattern) { return 
 
 }  // namespace
 
+std::string HookOf(const Json& object) {
+  return TextOrEmpty(ValueAt(object, {"metadata", "annotations", "helm.sh/hook"}));
+}
+
+bool IsRemoteSchema(const std::string& path, const std::string& content) {
+  static const re2::RE2 remote(R"("\$ref"\s*:\s*"https?:)", re2::RE2::Latin1);
+  return path.ends_with("values.schema.json") && ContainsPattern(content, remote);
+}
+
 bool IsTestHook(const Json& object) {
   const std::string hook = HookOf(object);
   return hook == "test" || hook == "test-success";
@@ -189,7 +194,6 @@ ChartFindings FindUnrendered(const RenderedChart& before, const RenderedChart& a
   // Within an action, or on a line of its own in one that spans lines.
   static const re2::RE2 lookup(R"((?m)(\{\{|\(|\||=|^|\b(if|with|range))[-\s]*lookup\b\s*[^\sa-zA-Z])",
                                re2::RE2::Latin1);
-  static const re2::RE2 remote(R"("\$ref"\s*:\s*"https?:)", re2::RE2::Latin1);
   static const re2::RE2 privileged(R"(kind"?\s*:.*(Role|WebhookConfiguration|AdmissionPolicy|APIService))",
                                    re2::RE2::Latin1);
   ChartFinding network{
@@ -200,7 +204,7 @@ ChartFindings FindUnrendered(const RenderedChart& before, const RenderedChart& a
   for (const auto& [path, content] : after.files) {
     if (const auto old = before.files.find(path); old != before.files.end() && old->second == content) continue;
     const bool is_template = ("/" + path).contains("/templates/");
-    if (path.ends_with("values.schema.json") && ContainsPattern(content, remote)) network.details.push_back(path);
+    if (IsRemoteSchema(path, content)) network.details.push_back(path);
     // `tpl` renders values and other files too.
     const bool may_render = is_template || (content.contains("{{") && !path.ends_with(".md"));
     const bool is_off = is_template && !after.rendered_files.contains(path) && ContainsPattern(content, privileged);
@@ -219,24 +223,6 @@ ChartFindings FindUnrendered(const RenderedChart& before, const RenderedChart& a
                     {"upgrade",
                      "the chart renders only as an install, so an upgrade can install what is not shown here",
                      {after.upgrade_failure}});
-  return findings;
-}
-
-ChartFindings FindIrreversible(const RenderedChart& before, const RenderedChart& after) {
-  ChartFindings findings;
-  // An upgrade also deletes an object that has become a hook.
-  const auto is_plain = [](const Json& one) { return HookOf(one).empty(); };
-  for (const auto& [key, forms] : before.objects)
-    if ((key.kind == "PersistentVolumeClaim" || key.kind == "CustomResourceDefinition") &&
-        std::ranges::any_of(forms, is_plain) && std::ranges::none_of(FormsOf(after, key), is_plain))
-      findings.push_back({"", key.Name() + " is removed, which can delete its data"});
-  for (const auto& [key, forms] : after.objects) {
-    const auto hook =
-        std::ranges::find_if(forms, [](const Json& one) { return !HookOf(one).empty() && !IsTestHook(one); });
-    if (hook != forms.end() && !NewForms(before, after, key).empty())
-      findings.push_back({"", fmt::format("{} is a {} hook: {}", key.Name(),
-                                          before.objects.contains(key) ? "changed" : "new", HookOf(*hook))});
-  }
   return findings;
 }
 

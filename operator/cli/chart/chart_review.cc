@@ -7,6 +7,7 @@
 
 #include "operator/cli/chart/chart_changes.h"
 #include "operator/cli/chart/chart_permissions.h"
+#include "operator/cli/chart/chart_upgrade.h"
 #include "operator/cli/fix/image_name.h"
 #include "operator/cli/fix/image_uses.h"
 #include "operator/cli/manifests/judged_objects.h"
@@ -80,6 +81,28 @@ ChartFindings FindUnreleasedImages(const RenderedChart& chart, const std::vector
   return findings;
 }
 
+// A new version of a chart may read an image from other values.
+ChartFindings FindUnmappedImages(const ChartComparison& charts) {
+  std::set<std::string> lines;
+  for (const auto& [key, forms] : charts.after.objects) {
+    if (key.kind == "Secret" || IsTestHook(forms.front())) continue;
+    for (const ImageUse& use : FindImageUses(forms.back())) {
+      const ImageName name = ParseImage(use.image);
+      const auto is_its = [&](const api::ReleaseImage& one) { return name.Path().ends_with("/" + one.repository); };
+      const auto is_set = [&](const api::ReleaseImage& one) {
+        return name.Path() == charts.registry + "/" + one.repository && name.digest == one.digest;
+      };
+      if (use.kind != ImageUse::Kind::kMention && std::ranges::any_of(charts.mapped_images, is_its) &&
+          std::ranges::none_of(charts.mapped_images, is_set))
+        lines.insert(fmt::format("{} in {}", use.image, key.Name()));
+    }
+  }
+  if (lines.empty()) return {};
+  return {{"images",
+           "the channel's `values` do not set these to the release's: run `kubectl rempart release channel` again",
+           {lines.begin(), lines.end()}}};
+}
+
 std::string DescribeFinding(const ChartFinding& finding, bool all) {
   std::string text = fmt::format("    {}{}\n", finding.name.empty() ? "" : "! " + SafeName(finding.name) + ": ",
                                  Printable(finding.text, kMaxReviewLine));
@@ -114,18 +137,22 @@ std::string ChartReview::Describe(bool all) const {
   return text;
 }
 
-Result<ChartReview> ReviewChart(const RenderedChart& before, const RenderedChart& after,
-                                const std::vector<std::string>& repositories, const Judge& evaluate) {
-  auto permissions = FindNewPermissions(before, after);
+Result<ChartReview> ReviewChart(const ChartComparison& charts, const std::vector<std::string>& repositories,
+                                const Judge& evaluate) {
+  const RenderedChart none, &before = charts.before, &after = charts.after;
+  const RenderedChart& accepted = charts.before_was_approved ? before : none;
+  auto permissions = FindNewPermissions(accepted, after);
   if (!permissions) return Fail(std::move(permissions).error());
-  ChartReview review{
-      {{"New permissions", *std::move(permissions)},
-       {"Objects outside the namespace (a rollback does not undo CRDs)", FindClusterChanges(before, after)},
-       {"New violations", FindNewViolations(before, after, evaluate)},
-       {"Images missing from the release", FindUnreleasedImages(after, repositories)},
-       {"Not shown by rendering", FindUnrendered(before, after)},
-       {"Not undone by a rollback", FindIrreversible(before, after)},
-       {"Changed objects", FindChangedObjects(before, after)}}};
+  ChartReview review{{{"New permissions", *std::move(permissions)},
+                      {"Objects outside the namespace", FindClusterChanges(accepted, after)},
+                      {"New violations", FindNewViolations(accepted, after, evaluate)},
+                      {"Images missing from the release", FindUnreleasedImages(after, repositories)},
+                      {"Images that the values do not set", FindUnmappedImages(charts)},
+                      {"Not shown by rendering", FindUnrendered(before, after)},
+                      {"Helm fails at or skips", FindUpgradeObstacles(before, after)},
+                      {"Deleted by a rollback", FindDeletedByRollback(before, after)},
+                      {"Not undone by a rollback", FindIrreversible(before, after)},
+                      {"Changed objects", FindChangedObjects(before, after)}}};
   std::erase_if(review.sections, [](const ChartReview::Section& one) { return one.findings.empty(); });
   for (ChartReview::Section& section : review.sections)
     for (ChartFinding& one : section.findings)

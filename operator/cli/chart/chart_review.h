@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/api/airlock.h"
 #include "operator/cli/chart/chart_finding.h"
 #include "operator/cli/chart/rendered_chart.h"
 #include "operator/cli/manifests/check.h"
@@ -24,8 +25,17 @@ struct ChartReview {
   std::string Describe(bool all) const;
 };
 
+struct ChartComparison {
+  const RenderedChart &before, &after;
+  // False if `before` may have objects that nobody approved. Then nothing in it counts as accepted.
+  bool before_was_approved = true;
+  // The release's images that the channel maps to values, and their registry.
+  std::vector<api::ReleaseImage> mapped_images{};
+  std::string registry{};
+};
+
 // `before` is empty for a first chart. `repositories` are those of the release's images. `evaluate` may be empty.
-Result<ChartReview> ReviewChart(const RenderedChart& before, const RenderedChart& after,
-                                const std::vector<std::string>& repositories, const Judge& evaluate);
+Result<ChartReview> ReviewChart(const ChartComparison& charts, const std::vector<std::string>& repositories,
+                                const Judge& evaluate);
 
 }  // namespace rempart::cli

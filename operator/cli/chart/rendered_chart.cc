@@ -1,6 +1,7 @@
 #include "operator/cli/chart/rendered_chart.h"
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <ranges>
@@ -50,6 +51,15 @@ void AddSources(std::string_view output, std::set<std::string>& files) {
       files.emplace(line.substr(line.find('/') + 1));
 }
 
+std::set<ChartObjectKey> FindInCrdsFolders(const oci::ChartFiles& files) {
+  static const re2::RE2 in_folder("^(charts/[^/]+/)*crds/", re2::RE2::Latin1);
+  RenderedChart found;
+  for (const auto& [path, content] : files)
+    if (re2::RE2::PartialMatch(path, in_folder)) (void)AddRendered(content, found);  // Helm ignores a README there too
+  const auto keys = std::views::keys(found.objects);
+  return {keys.begin(), keys.end()};
+}
+
 }  // namespace
 
 Status AddRendered(const std::string& output, RenderedChart& chart) {
@@ -79,6 +89,14 @@ Status AddRendered(const std::string& output, RenderedChart& chart) {
   return {};
 }
 
+Result<RenderedChart> RenderInstall(HelmInput input, const RunHelm& run_helm) {
+  input.flags.insert(input.flags.end(), {"--namespace", kReviewNamespace});
+  const auto output = run_helm(input);
+  RenderedChart chart;
+  if (auto added = output ? AddRendered(*output, chart) : Fail(output.error()); !added) return Fail(added.error());
+  return chart;
+}
+
 Result<RenderedChart> RenderChart(HelmInput input, const RunHelm& run_helm) {
   auto files = oci::ReadChartArchive(input.archive);
   if (!files) return Fail(std::move(files).error());
@@ -90,6 +108,7 @@ Result<RenderedChart> RenderChart(HelmInput input, const RunHelm& run_helm) {
     return output ? AddRendered(*output, into) : Fail(output.error());
   };
   RenderedChart chart{.files = *std::move(files)}, again;
+  chart.in_crds_folder = FindInCrdsFolders(chart.files);
   Status rendered = render(chart);
   if (rendered) rendered = render(again);
   if (!rendered) return Fail(std::move(rendered).error());

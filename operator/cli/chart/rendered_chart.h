@@ -45,11 +45,15 @@ struct RenderedChart {
   std::set<std::string> unknown_kinds;  // "Assign.mutations.gatekeeper.sh": they may be cluster-scoped
   oci::ChartFiles files;
   std::set<std::string> rendered_files;
-  std::string upgrade_failure;  // why it renders only as an install; "" if it renders as both
+  std::set<ChartObjectKey> in_crds_folder;  // Helm installs them once, and never upgrades or deletes them
+  std::string upgrade_failure;              // why it renders only as an install; "" if it renders as both
 };
 
 // Errors: kInvalid for a chart that is too large or damaged; helm's.
 Result<RenderedChart> RenderChart(HelmInput input, const RunHelm& run_helm);
+
+// Renders it once, as an install. `files` stays empty.
+Result<RenderedChart> RenderInstall(HelmInput input, const RunHelm& run_helm);
 
 // Adds the objects of helm's output. Pure.
 Status AddRendered(const std::string& output, RenderedChart& chart);

@@ -1,6 +1,7 @@
 // The subcommands of `kubectl rempart release` that have files of their own. RunRelease calls them.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "operator/cli/release/release_command.h"
@@ -16,6 +17,11 @@ std::string TextAtPointer(const Json& object, const char* pointer);
 
 // release_create.cc
 CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps);
+
+// release_channel.cc
+CommandResult ProposeChannel(const ReleaseArguments& arguments, const ReleaseDeps& deps);
+// Returns what to do instead, if `chart` is the URL of an HTTP chart repository.
+std::optional<std::string> AdviseOnClassicRepository(const std::string& chart);
 
 // release_sign.cc
 CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps);

@@ -5,8 +5,12 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "operator/airlock/release/terms.h"
 #include "operator/cli/chart/chart_review.h"
+#include "operator/cli/chart/chart_upgrade.h"
+#include "operator/cli/release/approved_render.h"
 #include "operator/cli/release/release_evidence.h"
+#include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/base/read_file.h"
 #include "src/base/write_file.h"
@@ -16,7 +20,6 @@
 namespace rempart::cli {
 namespace {
 
-constexpr std::size_t kMaxChartArchive = 20 * 1024 * 1024;  // an installed chart must fit a Secret of 1 MiB
 constexpr std::size_t kMaxValuesFile = 1024 * 1024, kMaxChartError = 1000;
 
 // The folder of --charts: manifests and blobs, each named by its digest. Reads them from there, or copies them there
@@ -73,9 +76,7 @@ Result<std::string> ReadChartFrom(ChartFolder source, const api::ReleaseImage& r
   const auto manifest = source.GetManifest(ref.repository, ref.digest, {});
   const auto chart = manifest ? oci::ReadHelmChart(source, ref.repository, *manifest, {}) : Fail(manifest.error());
   if (!chart) return Fail(chart.error());
-  if (chart->archive.size > kMaxChartArchive)
-    return Fail(Error::Invalid(fmt::format("it has more than {} MiB", kMaxChartArchive >> 20U)));
-  return source.GetBlob(ref.repository, chart->archive.digest, kMaxChartArchive, {});
+  return oci::FetchChartArchive(source, ref.repository, *chart, {});
 }
 
 Result<std::string> FetchChart(const api::ReleaseImage& ref, const api::Airlock& airlock,
@@ -94,81 +95,143 @@ Result<std::string> FetchChart(const api::ReleaseImage& ref, const api::Airlock&
   return archive;
 }
 
-// Everything but the archive.
-Result<HelmInput> HelmInputOf(const ReleaseSubject& subject, const api::ReleaseImage& chart,
-                              const ReleaseArguments& arguments) {
-  constexpr std::size_t kMaxReleaseName = 53;  // Helm's
-  api::ChartSettings settings;
-  const api::Reception reception = subject.airlock.reception.value_or(api::Reception());
-  for (const api::SourceChannel& channel : reception.channels)
-    if (channel.name == subject.release.channel) settings = channel.chart;
-  HelmInput input{.release_name = settings.release_name};
-  if (input.release_name.empty())
-    input.release_name = chart.repository.substr(chart.repository.rfind('/') + 1, kMaxReleaseName);
-  std::ranges::replace(input.release_name, '_', '-');
-  if (!settings.values.empty()) input.values.push_back(settings.values);
-  for (const std::string& file : arguments.values) {
-    auto content = ReadFile(file, kMaxValuesFile);
-    if (!content) return Fail(std::move(content).error());
-    input.values.push_back(*std::move(content));
-  }
-  for (const std::string& version : settings.api_versions) input.flags.push_back("--api-versions=" + version);
-  return input;
-}
-
 struct ReviewedChart {
   std::string text;
   std::set<std::string> names{};  // to accept
-  Json record = Json::object();   // what it was compared with, and by which further values
+  Json record = Json::object();   // what it was compared with, and how it was rendered
 };
 
-Result<ReviewedChart> ReviewReleaseChart(const ReleaseSubject& subject, const api::ReleaseImage& chart,
-                                         const ReleaseArguments& arguments, const ReleaseDeps& deps) {
-  const auto objects = deps.objects();
-  const api::Release* running = objects ? FindRunning(objects->releases, subject.release) : nullptr;
-  const std::optional<api::ReleaseImage> old = running != nullptr ? running->chart : std::nullopt;
-  if (old && old->digest == chart.digest)
-    return ReviewedChart{fmt::format("Chart {}: unchanged\n", chart.chart_version), {}, {{"since", old->digest}}};
-  auto input = HelmInputOf(subject, chart, arguments);
-  if (!input) return Fail(std::move(input).error());
-  std::string warnings;
-  const auto warn = [&](const char* what, const Error& error) {
-    warnings += fmt::format("  warning: {}: {}\n", what, Printable(error.message, kMaxChartError));
-  };
-  const auto region = deps.region_rules(subject.airlock.region);
-  if (region && !region->kube_version.empty()) input->flags.push_back("--kube-version=" + region->kube_version);
-  const auto render = [&](const api::ReleaseImage& ref) {
-    const auto archive = FetchChart(ref, subject.airlock, arguments, deps);
-    if (archive) input->archive = *archive;
-    return archive ? RenderChart(*input, deps.run_helm) : Fail(archive.error());
-  };
-  const auto after = render(chart);
-  if (!after) return Fail(after.error());
-  const auto before = old ? render(*old) : RenderedChart();
-  if (!before) warn("the running chart cannot be rendered, so everything counts as new", before.error());
-  std::vector<std::string> repositories;
-  std::ranges::transform(subject.release.images, std::back_inserter(repositories), &api::ReleaseImage::repository);
-  auto review =
-      ReviewChart(before.value_or(RenderedChart()), *after, repositories, region ? region->evaluate : Judge());
-  if (!review) return Fail(review.error());
-  if (!region)
-    review->sections.push_back(
-        {"Not checked", {{"violations", "the region's rules are unavailable: " + region.error().message}}});
-  const std::string since = old ? ", since " + old->chart_version : " (no earlier chart is known to have rolled out)";
-  ReviewedChart reviewed{
-      fmt::format("Chart {}{}:\n{}{}", chart.chart_version, since, warnings, review->Describe(arguments.all)),
-      review->NamesToAccept()};
-  if (old && before) reviewed.record["since"] = old->digest;
-  for (const std::string& values : input->values)
-    reviewed.record["values"].push_back("sha256:" + crypto::Sha256Hex(values));
-  return reviewed;
-}
+// One review. Everything that it refers to must outlive it.
+class ChartReviewer {
+ public:
+  ChartReviewer(const ReleaseSubject& subject, const ReleaseArguments& arguments, const ReleaseDeps& deps)
+      : subject_(subject),
+        arguments_(arguments),
+        deps_(deps),
+        terms_(airlock::CurrentTerms(subject.release, subject.airlock)),
+        objects_(deps.objects().value_or(ReleaseObjects())),
+        running_(FindRunning(objects_.releases, subject.release)),
+        region_(deps.region_rules(subject.airlock.region)) {}
+
+  Result<ReviewedChart> Review(const api::ReleaseImage& chart) {
+    const auto files = ReadValuesFiles(arguments_.values), earlier_files = ReadValuesFiles(arguments_.previous_values);
+    if (!files || !earlier_files) return Fail((files ? earlier_files : files).error());
+    const RenderSettings settings = SettingsWith(*files);
+    const auto after = Render(chart, terms_, settings);
+    if (running_ == nullptr || !running_->chart)
+      return after ? Compare(chart, settings, {{}, *after}, " (no earlier chart is known to have rolled out)")
+                   : Fail(after.error());
+    const api::ReleaseImage& old = *running_->chart;
+    const ApprovedRender approved =
+        FindApprovedRender(*running_, subject_.airlock, objects_.approvals, {settings, *files, *earlier_files});
+    const api::ReleaseTerms old_terms = airlock::TermsToInstall(*running_, subject_.airlock);
+    if (old.digest == chart.digest && approved.is_complete && approved.settings.values == settings.values &&
+        terms_.image_values.empty() && (!after || RendersAlike(settings, approved.settings, after->files)))
+      return DescribeUnchanged(chart, approved.settings, after);
+    if (!after) return Fail(after.error());
+    if (!approved.warning.empty()) Warn(approved.warning);
+    const auto before = Render(old, old_terms, approved.settings);
+    if (!before) Warn("the running chart cannot be rendered, so everything counts as new: " + before.error().message);
+    auto reviewed = Compare(chart, settings, {before.value_or(RenderedChart()), *after, approved.is_complete},
+                            ", since " + old.chart_version);
+    if (reviewed && before) reviewed->record["since"] = old.digest;
+    return reviewed;
+  }
+
+ private:
+  RenderSettings SettingsWith(const std::vector<std::string>& files) const {
+    RenderSettings settings;
+    if (!terms_.values.empty()) settings.values.push_back(terms_.values);
+    settings.values.insert(settings.values.end(), files.begin(), files.end());
+    if (!region_) return settings;
+    settings.api_versions = region_->api_versions;
+    settings.kube_version = region_->kube_version;
+    return settings;
+  }
+
+  static bool RendersAlike(const RenderSettings& a, const RenderSettings& b, const oci::ChartFiles& files) {
+    return RecordOfSettings(a, files) == RecordOfSettings(b, files);
+  }
+
+  Result<RenderedChart> Render(const api::ReleaseImage& chart, const api::ReleaseTerms& terms,
+                               const RenderSettings& settings) const {
+    const auto archive = FetchChart(chart, subject_.airlock, arguments_, deps_);
+    if (!archive) return Fail(archive.error());
+    HelmInput input{*archive, terms_.helm_release, settings.values, {}};
+    if (!terms.image_values.empty())
+      input.values.push_back(CompactJson(airlock::NestImageValues(terms.image_values, subject_.airlock.registry)));
+    if (!settings.kube_version.empty()) input.flags.push_back("--kube-version=" + settings.kube_version);
+    for (const std::string& version : settings.api_versions) input.flags.push_back("--api-versions=" + version);
+    if (const api::SourceChannel* channel = subject_.airlock.FindChannel(subject_.release.channel))
+      for (const std::string& version : channel->chart.api_versions) input.flags.push_back("--api-versions=" + version);
+    return RenderChart(std::move(input), deps_.run_helm);
+  }
+
+  void Warn(const std::string& text) { warnings_ += "  warning: " + Printable(text, kMaxChartError) + "\n"; }
+
+  std::string ProposeStop(const RenderedChart& chart) const {
+    if (running_ == nullptr || terms_.stops_on_failure || subject_.release.stops_on_failure || !HasUpgradeHook(chart))
+      return {};
+    return fmt::format(
+        "  The upgrade runs a hook. If that migrates data, {} may not start after a rollback.\n"
+        "  To stop on failure instead, approve with --on-failure Stop.\n",
+        running_->version);
+  }
+
+  ReviewedChart DescribeUnchanged(const api::ReleaseImage& chart, const RenderSettings& settings,
+                                  const Result<RenderedChart>& rendered) const {
+    ReviewedChart reviewed{
+        fmt::format("Chart {}: unchanged\n{}", chart.chart_version, rendered ? ProposeStop(*rendered) : ""),
+        {},
+        RecordOfSettings(settings, rendered ? rendered->files : oci::ChartFiles())};
+    reviewed.record["since"] = chart.digest;
+    return reviewed;
+  }
+
+  Result<ReviewedChart> Compare(const api::ReleaseImage& chart, const RenderSettings& settings, ChartComparison charts,
+                                const std::string& since) const {
+    std::vector<std::string> repositories;
+    std::ranges::transform(subject_.release.images, std::back_inserter(repositories), &api::ReleaseImage::repository);
+    if (!terms_.image_values.empty()) charts.mapped_images = subject_.release.images;
+    charts.registry = subject_.airlock.registry;
+    auto review = ReviewChart(charts, repositories, region_ ? region_->evaluate : Judge());
+    if (!review) return Fail(review.error());
+    if (!region_)
+      review->sections.push_back(
+          {"Not checked", {{"violations", "the region's rules are unavailable: " + region_.error().message}}});
+    std::string advice = ProposeStop(charts.after);
+    if (!FindDeletedByRollback(charts.before, charts.after).empty())
+      advice += "  A namespace with a new claim or CRD keeps this release, instead of rolling back and losing it.\n";
+    return ReviewedChart{fmt::format("Chart {}{}:\n{}{}{}", chart.chart_version, since, warnings_,
+                                     review->Describe(arguments_.all), advice),
+                         review->NamesToAccept(), RecordOfSettings(settings, charts.after.files)};
+  }
+
+  const ReleaseSubject& subject_;
+  const ReleaseArguments& arguments_;
+  const ReleaseDeps& deps_;
+  const api::ReleaseTerms terms_;
+  const ReleaseObjects objects_;
+  const api::Release* const running_;  // in objects_; null for none
+  const Result<ChartTarget> region_;
+  std::string warnings_;
+};
 
 }  // namespace
 
+Result<std::vector<std::string>> ReadValuesFiles(const std::vector<std::string>& files) {
+  std::vector<std::string> contents;
+  for (const std::string& file : files) {
+    auto content = ReadFile(file, kMaxValuesFile);
+    if (!content) return Fail(std::move(content).error());
+    contents.push_back(*std::move(content));
+  }
+  return contents;
+}
+
 std::string DescribeChart(const ReleaseSubject& subject, const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   if (!subject.release.chart) return {};
-  const auto reviewed = ReviewReleaseChart(subject, *subject.release.chart, arguments, deps);
+  const auto reviewed = ChartReviewer(subject, arguments, deps).Review(*subject.release.chart);
   if (!reviewed)
     return "warning: the chart cannot be reviewed: " + Printable(reviewed.error().message, kMaxChartError) + "\n";
   return reviewed->text + (reviewed->names.empty() ? "" : "Approvers must accept each line marked with ! by name.\n");
@@ -185,7 +248,7 @@ Result<ChartTerms> PlanChartTerms(const ReleaseSubject& subject, const ReleaseAr
     if (!reason) return Fail(reason.error());
     return ChartTerms{{{"skipped", true}, {"reason", *reason}}, {}, "Chart:    NOT REVIEWED: " + *reason + "\n"};
   }
-  const auto reviewed = ReviewReleaseChart(subject, *subject.release.chart, arguments, deps);
+  const auto reviewed = ChartReviewer(subject, arguments, deps).Review(*subject.release.chart);
   if (!reviewed)
     return Fail(
         Error::Invalid(fmt::format("the chart of {} cannot be reviewed: {}\nIf it needs values, add --values FILE. To "

@@ -5,10 +5,14 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "operator/cli/release/release_command.h"
 
 namespace rempart::cli {
+
+// Returns the content of each file.
+Result<std::vector<std::string>> ReadValuesFiles(const std::vector<std::string>& files);
 
 // "" if the release has no chart. If it cannot be reviewed, the text says why.
 std::string DescribeChart(const ReleaseSubject& subject, const ReleaseArguments& arguments, const ReleaseDeps& deps);

@@ -24,6 +24,63 @@ std::optional<ReleaseState> StoredState(const Json& release) {
   return api::ParseReleaseState(TextView(ValueAt(release, {"status", "state"})));
 }
 
+// Approvers signed that the release stops on failure, because an earlier version may not start on its data.
+std::string WarnOfMigration(const Json& release) {
+  if (ValueAt(release, {"status", "approved", "onFailure"}) != "Stop" || ArrayAt(release, {"status", "waves"}).empty())
+    return {};
+  return fmt::format("warning: {} has onFailure: Stop. If it has migrated data, restore that before the rollback\n",
+                     TextAtPointer(release, "/metadata/name"));
+}
+
+CommandResult ApplyChange(const Result<Json>& release, Json patch, const std::string& said,
+                          const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+  const auto conflict = FindGitConflict(release.value_or(Json()), {{"spec", patch["spec"]}});
+  if (arguments.dry_run && !release) return Unusable(release.error());
+  if (!arguments.dry_run)
+    if (auto patched = deps.patch(arguments.name, RememberGitConflict(conflict, std::move(patch))); !patched)
+      return Unusable(patched.error());
+  CommandResult result{(arguments.dry_run ? "(dry run) " : "") + said, "", 0};
+  ReportGitConflict(conflict, result);
+  return result;
+}
+
+// As the operator decides it: an exception never admits a release where its wave had not started.
+Status CheckReached(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+  const auto subject = deps.subject(arguments.name);
+  const auto ns = subject ? deps.get_namespace(arguments.ns) : Fail(subject.error());
+  if (!ns) return Fail(ns.error());
+  for (const api::Wave& wave : subject->airlock.waves)
+    if (wave.SelectsNamespace(ns->labels)) {
+      if (std::ranges::count(subject->release.started_waves, wave.name) > 0) return {};
+      break;
+    }
+  return Fail(Error::Invalid(fmt::format("{} has not reached the wave of namespace {}", arguments.name, arguments.ns)));
+}
+
+CommandResult GoForward(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+  if (arguments.ns.empty()) return Unusable("add -n with the namespace that is to run " + arguments.name);
+  const auto release = deps.get(arguments.name);
+  if (!release) return Unusable(release.error());
+  const auto listed = MemberTexts(ValueAt(*release, {"spec", "rollback"}), "except");
+  std::set<std::string> namespaces(listed.begin(), listed.end());
+  if (arguments.undo) {
+    if (namespaces.erase(arguments.ns) == 0)
+      return Refused(fmt::format("namespace {} is not in spec.rollback.except of {}", arguments.ns, arguments.name));
+  } else if (const Status reached = CheckReached(arguments, deps); !reached) {
+    return reached.error().kind == ErrorKind::kInvalid ? Refused(reached.error().message) : Unusable(reached.error());
+  } else {
+    namespaces.insert(arguments.ns);
+  }
+  // The list is replaced whole, so two of these commands must not overwrite each other.
+  return ApplyChange(release,
+                     {{"metadata", {{"resourceVersion", ValueAt(*release, {"metadata", "resourceVersion"})}}},
+                      {"spec", {{"rollback", {{"except", namespaces.empty() ? Json() : Json(namespaces)}}}}}},
+                     arguments.undo ? fmt::format("namespace {} rolls back with the others\n", arguments.ns)
+                                    : fmt::format("namespace {} gets {} again, and keeps it until a newer release\n",
+                                                  arguments.ns, arguments.name),
+                     arguments, deps);
+}
+
 // These fields have no default, so GitOps tools leave them alone unless a manifest has them.
 CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   const auto release = deps.get(arguments.name);  // pause and abort work without it
@@ -34,10 +91,12 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
     said += " is paused: no more workloads are updated\n";
   } else if (arguments.action == ReleaseAction::kAbort) {
     spec = {{"aborted", true}};
+    if (arguments.force) spec["rollback"] = {{"force", true}};
     said += " is aborted: workloads roll back to the previous release, if there is one\n";
   } else {
     if (!release) return Unusable(release.error());
     spec = {{"paused", nullptr}, {"aborted", nullptr}};
+    if (ValueAt(*release, {"spec", "rollback", "force"}) == true) spec["rollback"] = {{"force", nullptr}};
     const ReleaseState state = StoredState(*release).value_or(ReleaseState::kPending);
     if (state == ReleaseState::kRollingBack || (api::IsFinal(state) && state != ReleaseState::kRolledOut)) {
       const int before = std::max(MemberInt(ValueAt(*release, {"status"}), "attempt"), 1);
@@ -47,15 +106,8 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
       said += " is resumed\n";
     }
   }
-  const auto conflict = FindGitConflict(release.value_or(Json()), {{"spec", spec}});
-  if (arguments.dry_run) {
-    if (!release) return Unusable(release.error());
-    said.insert(0, "(dry run) ");
-  } else if (auto patched = deps.patch(arguments.name, RememberGitConflict(conflict, {{"spec", spec}})); !patched) {
-    return Unusable(patched.error());
-  }
-  CommandResult result{said, "", 0};
-  ReportGitConflict(conflict, result);
+  CommandResult result = ApplyChange(release, {{"spec", spec}}, said, arguments, deps);
+  if (arguments.action == ReleaseAction::kAbort && release) result.error += WarnOfMigration(*release);
   return result;
 }
 
@@ -101,6 +153,7 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
     const auto now = state(one);
     const bool may_run = now == ReleaseState::kRolledOut || now == ReleaseState::kRollingOut ||
                          now == ReleaseState::kPaused || now == ReleaseState::kWaiting ||
+                         (now == ReleaseState::kStopped && !WarnOfMigration(one).empty()) ||
                          ((now == ReleaseState::kPending || now == ReleaseState::kSuperseded) &&
                           !TextAtPointer(one, "/status/region").empty());
     if (!may_run || airlock::CompareVersions(version(one), arguments.to) <= 0) continue;
@@ -109,6 +162,7 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
       if (auto patched = deps.patch(name, RememberGitConflict(conflict, abort)); !patched)
         return {said, result.error + Unusable(patched.error()).error, 2};
     said += name + (arguments.dry_run ? " would be aborted\n" : " is aborted\n");
+    result.error += WarnOfMigration(one);
     ReportGitConflict(conflict, result);
   }
   const char* outcome = said.empty() ? "is already at" : arguments.dry_run ? "would roll back to" : "rolls back to";
@@ -119,24 +173,35 @@ CommandResult RollBack(const ReleaseArguments& arguments, const ReleaseDeps& dep
 }  // namespace
 
 CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
-  auto* release =
-      app.add_subcommand("release", "Staged updates: create, list, approve, pause, roll back and restore releases");
+  auto* release = app.add_subcommand(
+      "release", "Staged updates: create, list, approve, deploy, pause, roll back and restore releases");
   release->require_subcommand(1);
   const auto add = [&](ReleaseAction action, const char* name, const char* description) {
     auto* command = release->add_subcommand(name, description);
     command->callback([&arguments, action] { arguments.action = action; });
     return command;
   };
+  auto* channel = add(ReleaseAction::kChannel, "channel",
+                      "Propose an Airlock's channel for a Helm chart: where each image stands in its values");
+  channel->footer(
+      "  kubectl rempart release channel oci://registry.vendor.example/acme/shop:2.4.1\n"
+      "  kubectl rempart release channel shop-2.4.1.tgz -f values.yaml\n"
+      "\n"
+      "Exit code 1 if no value sets one of the chart's images.");
+  channel->add_option("CHART", arguments.chart, "A .tgz file, or oci://REGISTRY/REPOSITORY:VERSION")->required();
+  channel->add_option("--name", arguments.channel, "The channel's name; defaults to the chart's");
+  channel->add_option("-f,--values", arguments.values, "Values file that every namespace gets; can be repeated")
+      ->allow_extra_args(false);
+  AddOutputFlag(*channel, arguments.format, {"yaml", "json"})->default_str("yaml");
   auto* create = add(ReleaseAction::kCreate, "create", "Create a Release from image tags, or print it for Git");
   create->footer(
       "  kubectl rempart release create web 2.4.1 acme/web acme/worker\n"
       "  kubectl rempart release create db 16.4.0 server=library/postgres:16.4-alpine --dry-run > db-16.4.0.yaml");
   create->add_option("CHANNEL", arguments.channel, "The channel")->required();
   create->add_option("VERSION", arguments.version, "A semantic version, like 2.4.1")->required();
-  create
-      ->add_option("IMAGE", arguments.images,
-                   "[NAME=][REGISTRY/]REPOSITORY[:TAG][@DIGEST]; the tag defaults to VERSION")
-      ->required();
+  create->add_option("IMAGE", arguments.images,
+                     "[NAME=][REGISTRY/]REPOSITORY[:TAG][@DIGEST]; the tag defaults to VERSION. Without any, those of "
+                     "the Airlock's channel");
   create->add_option("--chart", arguments.chart, "The Helm chart that installs them, written like an image");
   create->add_option("--airlock", arguments.airlock, "The Airlock, if several accept these images");
   AddDryRunFlag(*create, arguments.dry_run, "Write nothing to the cluster; print the Release");
@@ -157,6 +222,10 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
       "  kubectl rempart release approve web-2.4.1 --key security-office.pem --from release.yaml --dry-run > "
       "approval.json");
   approve->add_flag("--urgent", arguments.urgent, "Also approve the release's spec.urgent");
+  approve
+      ->add_option("--on-failure", arguments.on_failure,
+                   "Set the Release's spec.onFailure first; a change voids the approvals so far")
+      ->check(CLI::IsMember({"RollBack", "Stop"}));
   approve->add_flag("--unsigned", arguments.is_unsigned, "Also approve that the supplier does not sign its images");
   approve
       ->add_option("--accept", arguments.accept,
@@ -211,6 +280,10 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
         ->add_option("-f,--values", arguments.values,
                      "Values file to render the chart with, after the channel's; can be repeated")
         ->allow_extra_args(false);
+    command
+        ->add_option("--previous-values", arguments.previous_values,
+                     "Values file that the running release was approved with, if it differs; can be repeated")
+        ->allow_extra_args(false);
     command->add_option("--charts", arguments.charts,
                         "Folder to save the new and the running chart in; with --from, to read them from");
   }
@@ -221,9 +294,15 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
                      "Resume a paused rollout, or retry a release that was rolled back or aborted");
   auto* abort = add(ReleaseAction::kAbort, "abort",
                     "Abort a release: workloads roll back to the previous release, if there is one");
-  for (auto* command : {pause, resume, abort})
+  abort->add_flag("--force", arguments.force, "Go on with a rollback that has stopped because it broke a workload");
+  auto* forward = add(ReleaseAction::kForward, "forward",
+                      "Give one namespace a release again, after the rollback broke its workloads");
+  AddNamespaceFlag(*forward, arguments.ns, "The namespace");
+  forward->add_flag("--undo", arguments.undo, "Let the namespace roll back after all");
+  AddExample(*forward, "release forward web-2.4.1 -n acme");
+  for (auto* command : {pause, resume, abort, forward})
     AddDryRunFlag(*command, arguments.dry_run, "Print what would change, and change nothing");
-  for (auto* command : {describe, approve, pause, resume, abort})
+  for (auto* command : {describe, approve, pause, resume, abort, forward})
     command->add_option("NAME", arguments.name, "The Release")->required();
   for (auto* command : {describe, pause, resume, abort})
     AddExample(*command, "release " + command->get_name() + " web-2.4.1");
@@ -235,6 +314,10 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
 
 CommandResult RunRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   switch (arguments.action) {
+    case ReleaseAction::kChannel:
+      return ProposeChannel(arguments, deps);
+    case ReleaseAction::kForward:
+      return GoForward(arguments, deps);
     case ReleaseAction::kCreate:
       return CreateRelease(arguments, deps);
     case ReleaseAction::kList:

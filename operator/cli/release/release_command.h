@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "operator/api/airlock.h"
+#include "operator/api/observed.h"
 #include "operator/cli/chart/rendered_chart.h"
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/common/layout.h"
@@ -18,7 +19,7 @@
 #include "src/base/json.h"
 #include "src/base/result.h"
 #include "src/crypto/secret.h"
-#include "src/oci/registry.h"
+#include "src/oci/store.h"
 
 namespace CLI {
 class App;
@@ -28,6 +29,7 @@ namespace rempart::cli {
 
 struct ReleaseArguments {
   enum class Action : std::uint8_t {
+    kChannel,
     kCreate,
     kList,
     kDescribe,
@@ -37,7 +39,8 @@ struct ReleaseArguments {
     kRollback,
     kPause,
     kResume,
-    kAbort
+    kAbort,
+    kForward
   };
   Action action = Action::kList;
   std::string name;
@@ -45,6 +48,9 @@ struct ReleaseArguments {
   std::string airlock, channel;
   std::string to;      // of rollback
   bool watch = false;  // of describe
+  bool force = false;  // of abort
+  std::string ns;      // of forward
+  bool undo = false;
   // Flags of approve and restore:
   std::string key, passphrase_file;
   std::string valid = "720h";
@@ -52,9 +58,10 @@ struct ReleaseArguments {
   bool dry_run = false, urgent = false, is_unsigned = false;
   std::vector<std::string> accept;  // ids of findings
   std::string reason, accept_for;
-  bool all = false;                 // of approve and describe: every finding and change
-  std::vector<std::string> values;  // files for the chart's review
-  std::string charts;               // a folder
+  bool all = false;                                  // of approve and describe: every finding and change
+  std::vector<std::string> values, previous_values;  // files for the chart's review
+  std::string on_failure;
+  std::string charts;  // a folder
   bool skip_chart_review = false;
   std::string history;  // a file
   std::vector<std::string> proven, keep_out;
@@ -78,12 +85,14 @@ struct ReleaseObjects {
   std::vector<api::Release> releases;
   std::vector<api::Airlock> airlocks;
   std::string cluster;
+  std::vector<api::ReleaseApproval> approvals{};  // empty if RBAC denies reading them
 };
 
 // What a chart is reviewed for.
 struct ChartTarget {
   Judge evaluate;
   std::string kube_version;  // "" if unknown
+  std::vector<std::string> api_versions;
 };
 
 struct ReleaseDeps {
@@ -92,10 +101,11 @@ struct ReleaseDeps {
   std::function<Result<std::vector<Json>>()> list;  // Releases as the API server gives them
   std::function<Result<Json>(const std::string& name)> get;
   std::function<Result<ReleaseSubject>(const std::string& name)> subject;
+  std::function<Result<api::Namespace>(const std::string& name)> get_namespace;
   std::function<Status(const std::string& name, const Json& merge_patch)> patch;
   std::function<Status(const Json& manifest)> create;  // a ReleaseApproval or a Release
   std::function<Result<crypto::Secret>()> passphrase;
-  std::function<Result<std::unique_ptr<oci::Registry>>(const api::RegistryAddress& address)> open_registry;
+  std::function<Result<std::unique_ptr<oci::Source>>(const api::RegistryAddress& address)> open_registry;
   RunHelm run_helm;
   std::function<Result<ChartTarget>(const std::string& region)> region_rules;
   WallTime now{};

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "operator/airlock/reception/receiver.h"
 #include "operator/airlock/reception/selection.h"
 #include "operator/airlock/rollout/version.h"
 #include "operator/api/images.h"
@@ -73,12 +74,6 @@ api::RegistryAddress Locate(ImageArgument& argument, const std::vector<api::Regi
   return {argument.host, "", ""};
 }
 
-const api::SourceChannel* FindSourceChannel(const api::Airlock& airlock, const std::string& channel) {
-  if (!airlock.reception) return nullptr;
-  const auto found = std::ranges::find(airlock.reception->channels, channel, &api::SourceChannel::name);
-  return found == airlock.reception->channels.end() ? nullptr : &*found;
-}
-
 Result<const api::Airlock*> ChooseAirlock(const ReleaseArguments& arguments, const ReleaseObjects& objects,
                                           const std::vector<ImageArgument>& images) {
   const auto accepts_images = [&](const api::Airlock& airlock) {
@@ -88,7 +83,7 @@ Result<const api::Airlock*> ChooseAirlock(const ReleaseArguments& arguments, con
     });
   };
   const auto has_channel = [&](const api::Airlock* airlock) {
-    return FindSourceChannel(*airlock, arguments.channel) != nullptr ||
+    return airlock->FindChannel(arguments.channel) != nullptr ||
            std::ranges::any_of(objects.releases, [&](const api::Release& one) {
              return one.airlock == airlock->meta.key.name && one.channel == arguments.channel;
            });
@@ -144,6 +139,9 @@ Status ResolveImage(ImageArgument& argument, const api::Airlock* airlock, const 
   const auto manifest =
       registry ? (*registry)->GetManifest(image.repository, image.digest.empty() ? image.tag : image.digest, {})
                : Fail(registry.error());
+  if (!manifest && argument.is_chart && manifest.error().kind == ErrorKind::kNotFound)
+    return Fail(
+        Error::NotFound(manifest.error().message + "; " + reception::ClassicRepositoryAdvice("URL", image.repository)));
   if (!manifest) return Fail(manifest.error());
   if (argument.is_chart) {
     const auto chart = oci::ReadHelmChart(**registry, image.repository, *manifest, {});
@@ -169,7 +167,7 @@ Result<std::vector<api::ReleaseImage>> ResolveImages(std::vector<ImageArgument> 
                                                      const std::string& channel, const ReleaseDeps& deps,
                                                      std::string& warnings) {
   std::vector<api::ReleaseImage> images;
-  const api::SourceChannel* source = airlock != nullptr ? FindSourceChannel(*airlock, channel) : nullptr;
+  const api::SourceChannel* source = airlock != nullptr ? airlock->FindChannel(channel) : nullptr;
   const bool has_pattern = source != nullptr && std::ranges::any_of(source->images, [](const api::SourceImage& one) {
                              return !one.tag_pattern.empty();
                            });
@@ -186,12 +184,34 @@ Result<std::vector<api::ReleaseImage>> ResolveImages(std::vector<ImageArgument> 
   return images;
 }
 
+// Resolves a version as the receiver does.
+Result<std::vector<api::ReleaseImage>> ResolveChannel(const api::Airlock& airlock, const ReleaseArguments& arguments,
+                                                      const ReleaseDeps& deps) {
+  const api::SourceChannel* listed = airlock.FindChannel(arguments.channel);
+  if (listed == nullptr || !arguments.chart.empty())
+    return Fail(Error::Invalid(listed == nullptr
+                                   ? "IMAGE is required, unless the Airlock lists the channel in spec.source.channels"
+                                   : "--chart needs IMAGE: give both, or neither to take those of the channel"));
+  api::SourceChannel channel = *listed;
+  channel.versions.clear();
+  const auto source = deps.open_registry(RegistriesOf(airlock).front());
+  const auto offer = source ? reception::ListVersions(**source, channel, {}) : Fail(source.error());
+  if (!offer) return Fail(offer.error());
+  for (const reception::OfferedVersion& one : offer->versions)
+    if (airlock::CompareVersions(one.version, arguments.version) == 0)
+      return reception::ResolveVersion(**source, channel, one, {});
+  return Fail(Error::NotFound(fmt::format("{} has no version {} of channel {}", RegistriesOf(airlock).front().host,
+                                          arguments.version, arguments.channel)));
+}
+
 }  // namespace
 
 CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   if (!api::kLabelValueRule.holds(arguments.channel)) return Unusable("CHANNEL: expected a name like web");
   if (!api::kVersionRule.holds(arguments.version)) return Unusable("VERSION: expected a semantic version like 2.4.1");
   if (arguments.offline && arguments.airlock.empty()) return Unusable("--offline needs --airlock");
+  if (arguments.offline && arguments.images.empty()) return Unusable("--offline needs IMAGE");
+  if (const auto advice = AdviseOnClassicRepository(arguments.chart)) return Unusable("--chart: " + *advice);
   std::vector<ImageArgument> given;
   for (const std::string& text : arguments.images) {
     auto image = ParseImageArgument(text, arguments.version);
@@ -212,7 +232,9 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   const std::string& airlock_name = *airlock != nullptr ? (*airlock)->meta.key.name : arguments.airlock;
   const auto earlier = ReleasesOfChannel(*objects, airlock_name, arguments.channel);
   std::string warnings;
-  const auto images = ResolveImages(std::move(given), *airlock, earlier, arguments.channel, deps, warnings);
+  const auto images = arguments.images.empty()
+                          ? ResolveChannel(**airlock, arguments, deps)
+                          : ResolveImages(std::move(given), *airlock, earlier, arguments.channel, deps, warnings);
   if (!images) return Unusable(images.error());
 
   const std::string name = reception::ReleaseName(arguments.channel, arguments.version);
@@ -229,8 +251,10 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   if (!earlier.empty() && airlock::CompareVersions(earlier.front()->version, arguments.version) > 0)
     warnings +=
         fmt::format("warning: {} is newer, and a channel's versions must increase\n", earlier.front()->meta.key.name);
-  const auto reuses_chart_version = [&chart = images->back()](const api::Release* other) {
-    return other->chart && other->chart->chart_version == chart.chart_version && other->chart->digest != chart.digest;
+  const auto reuses_chart_version = [&](const api::Release* other) {
+    return other->chart && std::ranges::any_of(*images, [&](const api::ReleaseImage& chart) {
+             return other->chart->chart_version == chart.chart_version && other->chart->digest != chart.digest;
+           });
   };
   if (std::ranges::any_of(earlier, reuses_chart_version))
     warnings += fmt::format(

@@ -8,6 +8,7 @@
 
 #include "operator/airlock/release/approval.h"
 #include "operator/airlock/release/quarantine.h"
+#include "operator/airlock/release/terms.h"
 #include "operator/api/conditions.h"
 #include "operator/api/find_condition.h"
 #include "operator/api/names.h"
@@ -49,9 +50,10 @@ std::expected<Signing, CommandResult> PrepareSigning(const ReleaseArguments& arg
 
 struct ToSign {
   std::string statement;
-  std::string name;   // the prefix of the ReleaseApproval's name
-  Json spec;          // without the envelope
-  std::string shown;  // follows "NAME approves "
+  std::string name;      // the prefix of the ReleaseApproval's name
+  Json spec;             // without the envelope
+  std::string shown;     // follows "NAME approves "
+  Json release_patch{};  // what the statement expects of the Release, and that lacks
 };
 
 CommandResult SignAndApply(ToSign what, const api::Airlock& airlock, const Signing& signing,
@@ -77,6 +79,8 @@ CommandResult SignAndApply(ToSign what, const api::Airlock& airlock, const Signi
                          {"spec", std::move(what.spec)}};
   const std::string said = approver->name + " approves " + what.shown;
   if (arguments.dry_run) return {manifest.dump(2) + "\n", said, 0};
+  if (auto patched = what.release_patch.is_null() ? Status() : deps.patch(arguments.name, what.release_patch); !patched)
+    return Unusable(Error(patched.error()).While("--on-failure"));
   if (auto created = deps.create(manifest); !created) return Unusable(created.error());
   return {"", said + fmt::format("releaseapproval.rempart.dev/{} created\n", name), 0};
 }
@@ -102,6 +106,20 @@ std::string WarnIfUnverified(const api::Release& release) {
                      why);
 }
 
+// Applies --on-failure to `release`, and returns the patch that does so in the cluster; null if there is none.
+Result<Json> SetOnFailure(const ReleaseArguments& arguments, api::Release& release, const api::Airlock& airlock) {
+  const bool stops = arguments.on_failure == "Stop";
+  if (arguments.on_failure.empty() || airlock::CurrentTerms(release, airlock).stops_on_failure == stops) return Json();
+  const Json patch = {{"spec", {{"onFailure", arguments.on_failure}}}};
+  if (arguments.dry_run)
+    return Fail(Error::Invalid(fmt::format(
+        "--on-failure changes the Release, which --dry-run does not: first run kubectl patch releases.rempart.dev {} "
+        "--type merge -p '{}'",
+        release.meta.key.name, patch.dump())));
+  release.stops_on_failure = stops;
+  return patch;
+}
+
 template <class T>
 Status Take(crds::ObjectReader& reader, const manifest::Manifest& object, Result<T> (*decode)(kube::View),
             std::vector<T>& into) {
@@ -120,6 +138,7 @@ Result<ReleaseObjects> ReadReleaseObjects(std::string content, const std::string
     Status taken;
     if (kind == api::kReleases.kind) taken = Take(reader, manifest, api::DecodeRelease, read.releases);
     if (kind == api::kAirlocks.kind) taken = Take(reader, manifest, api::DecodeAirlock, read.airlocks);
+    if (kind == api::kReleaseApprovals.kind) taken = Take(reader, manifest, api::DecodeReleaseApproval, read.approvals);
     if (kind == api::kNamespaces.kind && own == "kube-system") read.cluster = TextAtPointer(object, "/metadata/uid");
     return taken;
   });
@@ -192,6 +211,8 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
     return ReadReleaseSubject(*std::move(content), arguments.from, arguments.name);
   }();
   if (!subject) return Unusable(subject.error());
+  const auto patch = SetOnFailure(arguments, subject->release, subject->airlock);
+  if (!patch) return Unusable(patch.error());
   const auto& [release, airlock, cluster] = *subject;
   if (!release.Usable()) return Unusable(release.invalid);
   const std::string& name = release.meta.key.name;
@@ -200,6 +221,7 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
   for (const api::ReleaseImage& image : release.Artifacts())
     shown += fmt::format("  {}  {}\n", image.name, image.ref());
   shown += fmt::format("Attempt:  {}\n{}", release.attempt, DescribeTerms(airlock, cluster));
+  if (airlock::CurrentTerms(release, airlock).stops_on_failure) shown += "Failure:  stops, and nothing rolls back\n";
   if (const auto& urgent = release.urgent) {
     const std::string urgency =
         fmt::format("{} ({} at most {}{})", Printable(urgent->reason, kMaxSignedText),
@@ -239,7 +261,8 @@ CommandResult ApproveRelease(const ReleaseArguments& arguments, const ReleaseDep
   return SignAndApply({airlock::ApprovalStatement(release, airlock, cluster, signing->until, *terms, chart->review),
                        name,
                        {{"release", name}},
-                       shown + WarnIfUnverified(release)},
+                       shown + WarnIfUnverified(release),
+                       *patch},
                       airlock, *signing, arguments, deps);
 }
 

@@ -59,9 +59,11 @@ std::string ProgressBar(const Json& wave, WallTime now, bool color) {
 }
 
 std::string DescribeWave(const Json& wave, std::size_t most_workloads) {
-  std::string text =
-      fmt::format("{}  {}, {} of {} workloads are updated and ready", TextAtPointer(wave, "/name"),
-                  TextAtPointer(wave, "/state"), TextAtPointer(wave, "/updated"), TextAtPointer(wave, "/total"));
+  std::string text = fmt::format("{}  {}", TextAtPointer(wave, "/name"), TextAtPointer(wave, "/state"));
+  // The total leaves out the workloads that failed.
+  if (TextAtPointer(wave, "/state") != "Broken" || MemberInt(wave, "total") > 0)
+    text += fmt::format(", {} of {} workloads are updated and ready", TextAtPointer(wave, "/updated"),
+                        TextAtPointer(wave, "/total"));
   if (const std::string until = TextAtPointer(wave, "/soakUntil"); !until.empty()) text += ", soaking until " + until;
   text += "\n";
   for (const Json& check : ArrayAt(wave, {"gates"})) text += DescribeMetricCheck(check);
@@ -88,6 +90,10 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
     text += "           " + why + "\n";
   for (const Json& condition : ArrayAt(release, {"status", "conditions"})) {
     const std::string type = TextAtPointer(condition, "/type");
+    // A withdrawn release says it in its state.
+    if (const std::string why = TextAtPointer(condition, "/message");
+        type == api::kRollbackHealthy && TextAtPointer(condition, "/status") == "False" && !text.contains(why))
+      text += "Rollback:  " + why + "\n";
     if (type != "Verified" && type != "Approved" && type != "Released" && type != "Evaluated" && type != "Promoted")
       continue;
     text += fmt::format("{:<10} {}: {}\n", type + ":", TextAtPointer(condition, "/status"),
@@ -104,6 +110,9 @@ std::string ReleaseText(const Json& release, std::optional<WallTime> live, bool 
   }
   if (const std::string why = TextAtPointer(release, "/spec/urgent/reason"); !why.empty())
     text += "Urgent:    " + why + "\n";
+  if (ValueAt(release, {"status", "approved", "onFailure"}) == "Stop" ||
+      ValueAt(release, {"spec", "onFailure"}) == "Stop")
+    text += "Failure:   stops, and nothing rolls back\n";
   text += "Images:\n";
   for (const Json& image : ArrayAt(release, {"spec", "images"}))
     text += fmt::format("  {}  {}\n", TextAtPointer(image, "/name"), TextAtPointer(image, "/ref"));

@@ -24,8 +24,8 @@ constexpr std::size_t kMaxAirlockFile = 16 * 1024 * 1024;
 Result<api::Airlock> RequireSource(Result<api::Airlock> airlock) {
   if (!airlock) return airlock;
   if (!airlock->Usable()) return Fail(Error::Invalid("the Airlock is invalid: " + airlock->invalid));
-  if (airlock->reception.value_or(api::Reception()).channels.empty())
-    return Fail(Error::Invalid("the Airlock has no spec.source.channels"));
+  if (airlock->channels.empty()) return Fail(Error::Invalid("the Airlock has no spec.source.channels"));
+  if (!airlock->reception) return Fail(Error::Invalid("the Airlock has no spec.quarantine"));
   return airlock;
 }
 
@@ -46,12 +46,11 @@ Result<api::Airlock> ReadAirlockFile(const std::string& path) {
 }
 
 // `wanted`: CHANNEL or CHANNEL=VERSION.
-Status AddRelease(const std::string& wanted, const api::Airlock& airlock, const api::Reception& reception,
-                  oci::Source& source, std::vector<oci::ArchivedImage>& archived, const std::stop_token& stop) {
+Status AddRelease(const std::string& wanted, const api::Airlock& airlock, oci::Source& source,
+                  std::vector<oci::ArchivedImage>& archived, const std::stop_token& stop) {
   const auto equals = wanted.find('=');
-  const auto channel = std::ranges::find(reception.channels, wanted.substr(0, equals), &api::SourceChannel::name);
-  if (channel == reception.channels.end())
-    return Fail(Error::Invalid("--release " + wanted + ": spec.source has no such channel"));
+  const api::SourceChannel* channel = airlock.FindChannel(wanted.substr(0, equals));
+  if (channel == nullptr) return Fail(Error::Invalid("--release " + wanted + ": spec.source has no such channel"));
   const auto offer = reception::ListVersions(source, *channel, stop);
   if (!offer) return Fail(offer.error());
   if (offer->versions.empty()) return Fail(Error::NotFound(wanted + ": version not found: " + offer->why_none));
@@ -99,11 +98,10 @@ int ExportReleases(const AirlockOptions& options, Clock& clock, const std::stop_
   if (!source) return Complain(source.error());
   std::vector<std::string> wanted = options.releases;
   if (wanted.empty())
-    for (const api::SourceChannel& channel : reception.channels) wanted.push_back(channel.name);
+    for (const api::SourceChannel& channel : airlock->channels) wanted.push_back(channel.name);
   std::vector<oci::ArchivedImage> images;
   for (const std::string& one : wanted)
-    if (auto added = AddRelease(one, *airlock, reception, **source, images, stop); !added)
-      return Complain(added.error());
+    if (auto added = AddRelease(one, *airlock, **source, images, stop); !added) return Complain(added.error());
   const auto bytes = oci::WriteLayoutArchive(options.archive, **source, images, stop);
   if (!bytes) return Complain(bytes.error());
   fmt::print("wrote {}: {:.1f} MB\n", options.archive, static_cast<double>(*bytes) / 1e6);
@@ -127,7 +125,7 @@ int ImportReleases(const AirlockOptions& options, Clock& clock, Random& random, 
   if (!releases) return Complain(releases.error());
   int code = 0;
   bool found = false;
-  for (const api::SourceChannel& channel : reception.channels) {
+  for (const api::SourceChannel& channel : airlock->channels) {
     const auto offer = reception::ListVersions(**source, channel, stop);
     if (!offer) return Complain(offer.error());
     const auto state = reception::StateOfChannel(*airlock, channel.name, *releases);

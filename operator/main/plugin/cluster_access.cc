@@ -114,6 +114,10 @@ Result<api::Node> GetNode(kube::Api& api, const std::string& name) {
   return GetOne(api, api::kNodes, name, api::DecodeNode);
 }
 
+Result<api::Namespace> GetNamespace(kube::Api& api, const std::string& name) {
+  return GetOne(api, api::kNamespaces, name, api::DecodeNamespace);
+}
+
 Result<cli::QualifiedNodes> ReadQualifiedNodes(kube::Api& api, const std::vector<api::SovereignRegion>& regions) {
   cli::QualifiedNodes nodes;
   for (const api::SovereignRegion& region : regions) {
@@ -291,7 +295,10 @@ Result<cli::ReleaseObjects> ListReleaseObjects(kube::Api& api) {
   if (!airlocks) return Fail(std::move(airlocks.error()));
   const auto cluster = GetOne(api, api::kNamespaces, "kube-system", api::DecodeNamespace);
   if (!cluster) return Fail(Error(cluster.error()));
-  return cli::ReleaseObjects{*std::move(releases), *std::move(airlocks), cluster->meta.uid};
+  auto approvals = ListAll(api, api::kReleaseApprovals, api::DecodeReleaseApproval);
+  if (!approvals && approvals.error().kind != ErrorKind::kDenied) return Fail(std::move(approvals.error()));
+  return cli::ReleaseObjects{*std::move(releases), *std::move(airlocks), cluster->meta.uid,
+                             std::move(approvals).value_or(std::vector<api::ReleaseApproval>())};
 }
 
 Result<Json> GetRelease(kube::Api& api, const std::string& name) {
@@ -311,7 +318,8 @@ Result<cli::ReleaseSubject> ReleaseSubjectOf(kube::Api& api, const std::string& 
 }
 
 Status PatchRelease(kube::Api& api, const std::string& name, const Json& merge_patch) {
-  const auto reply = api.Patch(api::kReleases, {"", name}, kube::PatchType::kMerge, merge_patch.dump(), false, {});
+  const auto reply = api.Patch(api::kReleases, {"", name}, kube::PatchType::kMerge, merge_patch.dump(), false, {}, {},
+                               "fieldValidation=Strict");  // an outdated CRD would drop newer fields
   return reply ? Status() : Fail(Error(reply.error()));
 }
 

@@ -55,6 +55,7 @@ Result<std::vector<api::HostingProfile>> ProfilesAtHand(kube::Api& api,
 Result<std::vector<api::NodeAttestation>> ListAttestations(kube::Api& api, const std::string& node,
                                                            const std::vector<api::SovereignRegion>& regions);
 Result<api::Node> GetNode(kube::Api& api, const std::string& name);
+Result<api::Namespace> GetNamespace(kube::Api& api, const std::string& name);
 
 // From the parameters that the operator keeps; without those of a region where they are not there, or not to be read.
 Result<cli::QualifiedNodes> ReadQualifiedNodes(kube::Api& api, const std::vector<api::SovereignRegion>& regions);

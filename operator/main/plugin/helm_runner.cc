@@ -3,10 +3,16 @@
 #include <fmt/format.h>
 
 #include <re2/re2.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <system_error>
+#include <utility>
 
 #include "src/base/write_file.h"
 #include "src/daemon/environment.h"
@@ -38,12 +44,85 @@ Result<std::string> RunHelmIn(const std::string& folder, const cli::HelmInput& i
                                     .memory_bytes = std::size_t{2} << 30U});
 }
 
+Result<std::string> MakeHelmFolder() {
+  std::string folder = FromEnvironment("TMPDIR").value_or("/tmp") + "/rempart-chart.XXXXXX";
+  if (mkdtemp(folder.data()) != nullptr) return folder;
+  return Fail(Error::Transient("create " + folder + ": " + std::generic_category().message(errno)));
+}
+
+std::atomic<pid_t> g_attached_helm = 0;        // NOLINT(*-avoid-non-const-global-variables): for the signal handler
+std::atomic<bool> g_helm_interrupted = false;  // NOLINT(*-avoid-non-const-global-variables)
+
+// Helm marks its release as failed when it is interrupted, and this program must outlive it to withdraw its report.
+void PassSignalToHelm(int signal) {
+  g_helm_interrupted = true;
+  if (const pid_t helm = g_attached_helm; helm > 0) kill(helm, signal);
+}
+
+Result<cli::UserHelm::Exit> RunHelmAttached(std::vector<std::string> words) {
+  using Exit = cli::UserHelm::Exit;
+  words.insert(words.begin(), "helm");
+  std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  const auto on_interrupt = std::signal(SIGINT, PassSignalToHelm),
+             on_terminate = std::signal(SIGTERM, PassSignalToHelm);
+  pid_t pid = 0;
+  int status = 0;
+  const int error = posix_spawnp(&pid, "helm", nullptr, nullptr, argv.data(), environ);
+  g_attached_helm = error == 0 ? pid : 0;
+  while (error == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {
+  }
+  g_attached_helm = 0;
+  (void)std::signal(SIGINT, on_interrupt);
+  (void)std::signal(SIGTERM, on_terminate);
+  if (error != 0) return Fail(Error::Invalid("run helm: " + std::generic_category().message(error)));
+  if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return Exit::kSucceeded;
+  return g_helm_interrupted || WIFSIGNALED(status) ? Exit::kInterrupted : Exit::kFailed;
+}
+
 }  // namespace
 
+cli::CommandResult RunDeployCommand(const cli::DeployArguments& arguments, cli::CommandContext& context) {
+  std::string folder;
+  int files = 0;
+  const auto remove_files = [&] {
+    std::error_code ignored;
+    if (!folder.empty()) std::filesystem::remove_all(std::exchange(folder, ""), ignored);
+  };
+  const cli::UserHelm helm{
+      .query =
+          [](const std::vector<std::string>& words) {
+            return kube::RunExecPluginWithin(
+                {.command = "helm", .args = words, .install_hint = "install Helm 3.18 or newer"}, "",
+                {.time = std::chrono::minutes(2), .output_bytes = 4 * 1024 * 1024, .name = "helm " + words.front()});
+          },
+      .run =
+          [&](const std::vector<std::string>& words) {
+            auto exit = RunHelmAttached(words);
+            remove_files();  // a wait may follow, which Ctrl+C ends at once
+            return exit;
+          },
+      .save = [&](const std::string& content) -> Result<std::string> {
+        if (folder.empty()) {
+          auto made = MakeHelmFolder();
+          if (!made) return made;
+          folder = *std::move(made);
+        }
+        const std::string file = fmt::format("{}/values-{}.yaml", folder, ++files);
+        if (auto written = WriteFile(file, content); !written) return Fail(std::move(written).error());
+        return file;
+      }};
+  cli::CommandResult result = cli::Deploy(arguments, context, helm);
+  remove_files();
+  return result;
+}
+
 Result<std::string> RunHelmTemplate(const cli::HelmInput& input) {
-  std::string folder = FromEnvironment("TMPDIR").value_or("/tmp") + "/rempart-chart.XXXXXX";
-  if (mkdtemp(folder.data()) == nullptr)
-    return Fail(Error::Transient("create " + folder + ": " + std::generic_category().message(errno)));
+  const auto made = MakeHelmFolder();
+  if (!made) return made;
+  const std::string& folder = *made;
   auto output = RunHelmIn(folder, input);
   // Go's runtime has several wordings, each with a long stack trace.
   static const re2::RE2 out_of_memory("fatal error: [a-z: ]*(out of memory|cannot allocate memory)");

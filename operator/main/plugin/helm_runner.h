@@ -1,11 +1,14 @@
-// Runs the user's own helm on a chart that nobody has approved yet.
+// Runs the user's own helm: confined for a review, and as it is for an install.
 #pragma once
 
 #include "operator/cli/chart/rendered_chart.h"
+#include "operator/cli/deploy/deploy_command.h"
 
 namespace rempart::plugin {
 
 // A cli::RunHelm. helm gets an empty home, and of the environment only PATH. Blocks; any thread.
 Result<std::string> RunHelmTemplate(const cli::HelmInput& input);
+
+cli::CommandResult RunDeployCommand(const cli::DeployArguments& arguments, cli::CommandContext& context);
 
 }  // namespace rempart::plugin

@@ -15,6 +15,7 @@
 #include "operator/cli/program/command_tree.h"
 #include "operator/cli/program/version_command.h"
 #include "operator/cli/verify/verify_command.h"
+#include "operator/main/plugin/helm_runner.h"
 #include "operator/main/plugin/plugin_context.h"
 #include "operator/main/plugin/plugin_region_commands.h"
 #include "operator/main/plugin/plugin_tenant_commands.h"
@@ -54,6 +55,7 @@ int main(int argc, char** argv) {
   add(AddLedgerCommand, RunLedgerCommand);
   add(AddExportCommand, RunExportCommand, "ledger");
   add(AddReleaseCommand, RunReleaseCommand);
+  add(AddDeployCommand, RunDeployCommand, "release");
   tree.AddGroup("access", "Show who can access a namespace's data, and who did");
   add(AddAccessReviewCommand, RunAccessReviewCommand, "access");
   add(AddAccessLogCommand, RunAccessLogCommand, "access");

@@ -25,6 +25,7 @@
 #include "src/base/write_file.h"
 #include "src/daemon/environment.h"
 #include "src/daemon/version.h"
+#include "src/kube/discovery.h"
 
 namespace rempart::plugin {
 namespace {
@@ -41,6 +42,9 @@ Result<ChartTarget> ReadChartTarget(Cluster& cluster, const std::string& region,
     std::erase_if(all->regions, [&](const api::SovereignRegion& one) { return one.meta.key.name != region; });
     all->namespaces.emplace();
     target.kube_version = all->version;
+    auto versions = kube::ListApiVersions(cluster.api(), {});
+    if (!versions) return Fail(std::move(versions).error());
+    target.api_versions = *std::move(versions);
     return all;
   };
   auto regions =
@@ -89,9 +93,10 @@ CommandResult RunImagesCommand(const ImagesArguments& arguments, PluginContext& 
   return RunImages(arguments, deps);
 }
 
-CommandResult RunReleaseCommand(const ReleaseArguments& arguments, PluginContext& context) {
+CommandResult RunReleaseCommand(ReleaseArguments arguments, PluginContext& context) {
   Cluster& cluster = context.cluster();
-  if (arguments.from.empty() && !arguments.offline) {
+  if (arguments.ns.empty()) arguments.ns = context.flags().ns;
+  if (arguments.from.empty() && !arguments.offline && arguments.action != ReleaseArguments::Action::kChannel) {
     if (const auto api = context.Connect(); !api) return Unusable(api.error());
   }
   ReleaseDeps deps;
@@ -99,7 +104,7 @@ CommandResult RunReleaseCommand(const ReleaseArguments& arguments, PluginContext
   deps.passphrase = [] { return AskSecret("Passphrase of the key: "); };
   deps.list = [&] { return ListAsJson(cluster.api(), api::kReleases); };
   deps.airlocks = [&] { return ListAsJson(cluster.api(), api::kAirlocks); };
-  deps.open_registry = [&](const api::RegistryAddress& address) -> Result<std::unique_ptr<oci::Registry>> {
+  deps.open_registry = [&](const api::RegistryAddress& address) -> Result<std::unique_ptr<oci::Source>> {
     return OpenStore(address, {"kubectl-rempart", "", std::chrono::seconds(10), 0}, context.clock());
   };
   deps.objects = [&] { return ListReleaseObjects(cluster.api()); };
@@ -115,6 +120,7 @@ CommandResult RunReleaseCommand(const ReleaseArguments& arguments, PluginContext
   };
   deps.get = [&](const std::string& name) { return GetRelease(cluster.api(), name); };
   deps.subject = [&](const std::string& name) { return ReleaseSubjectOf(cluster.api(), name); };
+  deps.get_namespace = [&](const std::string& name) { return GetNamespace(cluster.api(), name); };
   deps.patch = [&](const std::string& name, const Json& patch) { return PatchRelease(cluster.api(), name, patch); };
   deps.create = [&](const Json& manifest) { return CreateReleaseObject(cluster.api(), manifest); };
   return RunRelease(arguments, deps);

@@ -16,7 +16,7 @@ namespace rempart::plugin {
 
 cli::CommandResult RunDestructionCommand(cli::DestructionArguments arguments, PluginContext& context);
 cli::CommandResult RunImagesCommand(const cli::ImagesArguments& arguments, PluginContext& context);
-cli::CommandResult RunReleaseCommand(const cli::ReleaseArguments& arguments, PluginContext& context);
+cli::CommandResult RunReleaseCommand(cli::ReleaseArguments arguments, PluginContext& context);
 cli::CommandResult RunSupportCommand(cli::SupportArguments arguments, PluginContext& context);
 cli::CommandResult RunAccessLogCommand(cli::AccessLogArguments arguments, PluginContext& context);
 cli::CommandResult RunLedgerCommand(const cli::LedgerArguments& arguments, PluginContext& context);

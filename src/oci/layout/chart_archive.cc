@@ -13,8 +13,11 @@
 
 namespace rempart::oci {
 
-Result<ChartFiles> ReadChartArchive(std::string_view bytes) {
-  constexpr la_int64_t kMaxBytes = la_int64_t{100} << 20U;
+namespace {
+
+constexpr la_int64_t kMaxChartBytes = la_int64_t{100} << 20U;
+
+Result<ChartFiles> ReadChartFiles(std::string_view bytes, bool (*is_wanted)(const std::string& path), la_int64_t room) {
   constexpr int kMaxFiles = 20'000;
   constexpr std::size_t kMaxPath = 1024;
   const std::unique_ptr<archive, decltype(&archive_read_free)> tar(archive_read_new(), archive_read_free);
@@ -25,7 +28,7 @@ Result<ChartFiles> ReadChartArchive(std::string_view bytes) {
       archive_read_open_memory(tar.get(), bytes.data(), bytes.size()) != ARCHIVE_OK)
     return damaged();
   ChartFiles files;
-  la_int64_t left = kMaxBytes;
+  la_int64_t left = kMaxChartBytes;
   for (int count = 0; count <= kMaxFiles; ++count) {
     archive_entry* entry = nullptr;
     const int result = archive_read_next_header(tar.get(), &entry);
@@ -33,8 +36,8 @@ Result<ChartFiles> ReadChartArchive(std::string_view bytes) {
     if (result < ARCHIVE_WARN) return damaged();  // it warns of names that are not in the locale's charset
     const la_int64_t size = archive_entry_size(entry);
     // The second count includes extended headers.
-    if (size < 0 || size > left || archive_filter_bytes(tar.get(), 0) > 2 * kMaxBytes)
-      return Fail(Error::Invalid(fmt::format("it has more than {} MiB unpacked", kMaxBytes >> 20U)));
+    if (size < 0 || size > left || archive_filter_bytes(tar.get(), 0) > 2 * kMaxChartBytes)
+      return Fail(Error::Invalid(fmt::format("it has more than {} MiB unpacked", kMaxChartBytes >> 20U)));
     left -= size;
     const char* name = archive_entry_pathname(entry);
     std::string path = name == nullptr ? "" : name;
@@ -42,12 +45,28 @@ Result<ChartFiles> ReadChartArchive(std::string_view bytes) {
     if (archive_entry_filetype(entry) == AE_IFDIR) continue;
     std::ranges::replace(path, '\\', '/');  // as Helm reads it
     path = std::filesystem::path(path.substr(path.find('/') + 1)).lexically_normal();
+    if (!is_wanted(path)) continue;
+    if (room -= size; room < 0) return Fail(Error::Invalid("its values and packed subcharts are too large"));
     std::string content(static_cast<std::size_t>(size), '\0');
     if (size > 0 && archive_read_data(tar.get(), content.data(), content.size()) != size) return damaged();
     if (const auto [it, added] = files.try_emplace(path, content); !added && it->second != content)
       return Fail(Error::Invalid(fmt::format("it has two different files named {}", Printable(path, 200))));
   }
   return Fail(Error::Invalid(fmt::format("it has more than {} files", kMaxFiles)));
+}
+
+}  // namespace
+
+Result<ChartFiles> ReadChartArchive(std::string_view bytes) {
+  return ReadChartFiles(
+      bytes, [](const std::string&) { return true; }, kMaxChartBytes);
+}
+
+Result<ChartFiles> ReadChartDefaults(std::string_view bytes) {
+  const auto has_defaults = [](const std::string& path) {
+    return ("/" + path).ends_with("/Chart.yaml") || ("/" + path).ends_with("/values.yaml") || path.ends_with(".tgz");
+  };
+  return ReadChartFiles(bytes, has_defaults, la_int64_t{16} << 20U);
 }
 
 }  // namespace rempart::oci

@@ -14,5 +14,7 @@ using ChartFiles = std::map<std::string, std::string>;
 
 // Errors: kInvalid, also above Helm's own limit of 100 MiB unpacked.
 Result<ChartFiles> ReadChartArchive(std::string_view bytes);
+// The same with only Chart.yaml, values.yaml and packed subcharts, which may have 16 MiB together.
+Result<ChartFiles> ReadChartDefaults(std::string_view bytes);
 
 }  // namespace rempart::oci

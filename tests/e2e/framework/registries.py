@@ -63,6 +63,12 @@ class Registries:
         self.run("crane", "tag", image, version)  # last, so that the receiver never sees it unsigned
         return image.partition("@")[2]
 
+    def push_chart(self, archive: Path, repository: str, version: str) -> None:
+        """Pushes a chart to the region's registry, and signs it as the supplier."""
+        run("helm", "push", archive, f"oci://{self.region.host}/{repository.rpartition('/')[0]}", env=self.env | {"HOME": self._folder})
+        chart = self.run("crane", "digest", "--full-ref", f"{self.region.host}/{repository}:{version}")
+        self.run("cosign", "sign", "--yes", "--key=cosign.key", "--signing-config=signing.json", "--trusted-root=root.json", chart)
+
     def _push(self, name: str, root: Path, config: Object) -> str:
         """Packs `root` as hack/package does, but with faster compression. Returns the reference by digest."""
         layout = temp_dir("layout")

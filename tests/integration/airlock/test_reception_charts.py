@@ -5,6 +5,7 @@ from supply_chain import SupplyChain, has, signed, trivy
 
 from lib.api import Object, field, load
 from lib.charts import create_chart, package, role_files
+from lib.layered_chart import layered_chart
 
 
 def test_chart_is_received_reviewed_and_promoted_without_a_scan(chain: SupplyChain) -> None:
@@ -45,3 +46,30 @@ def test_chart_is_received_reviewed_and_promoted_without_a_scan(chain: SupplyCha
     shown = chain.run("approver", "helm", "show", "chart", f"oci://{chain.region.host}/acme/shop", "--version", "2.0.0", "--ca-file", chain.tls[0],
                       "--registry-config", chain.docker_config("approver"))
     assert load(shown)[0]["appVersion"] == "7.1.0"
+
+
+def test_chart_in_an_index_is_received_with_the_tags_that_its_values_name(chain: SupplyChain) -> None:
+    name, host = "indexed", chain.supplier.host
+    digests = {}
+    for repository, tag in (("web", "7.1.0"), ("db", "latest"), ("db", "11.4-alpine")):
+        digests[repository] = signed(chain, f"{name}/{repository}")
+        chain.tag(f"{name}/{repository}", digests[repository], tag)
+    login = ("--ca-file", chain.tls[0], "--registry-config", chain.docker_config("supplier"))
+    chain.run("supplier", "helm", "push", package(layered_chart(name, "11.4-alpine"), "2.0.0", "7.1.0"), f"oci://{host}/acme", *login)
+    chain.run("supplier", "oras", "manifest", "index", "create", f"{host}/acme/{name}:2.0.0", "2.0.0")
+    index = chain.run("supplier", "crane", "digest", f"{host}/acme/{name}:2.0.0")
+    chain.cosign("sign", name, index)
+
+    def with_chart(spec: Object) -> None:
+        spec["source"]["channels"][0] |= {"chart": {"repository": f"acme/{name}"},
+                                          "images": [{"name": one, "repository": f"acme/{name}/{one}", "tagFrom": "values"} for one in digests]}
+
+    chain.declare(name, change=with_chart)
+    chain.api.wait_for_condition("Release", f"{name}-2.0.0", "Evaluated")
+    spec = chain.api.get("Release", f"{name}-2.0.0")["spec"]
+    assert {one["name"]: one["ref"].partition("@")[2] for one in spec["images"]} == digests
+    has(chain.approve(f"{name}-2.0.0"), "StatefulSet/db is new")
+    chain.api.wait_for_condition("Release", f"{name}-2.0.0", "Released")
+    assert "manifests" in chain.run("approver", "crane", "manifest", f"{chain.region.host}/{spec['chart']['ref']}")
+    has(chain.run("approver", "helm", "show", "chart", f"oci://{chain.region.host}/{spec['chart']['ref']}", *login[:3],
+                  chain.docker_config("approver")), "appVersion: 7.1.0")

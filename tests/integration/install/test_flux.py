@@ -8,7 +8,7 @@ from manifests import FRANCE
 from lib.api import Object, field, load
 from lib.charts import ChartSupplier, create_chart
 from lib.cluster import Cluster
-from lib.flux import GitFolder
+from lib.flux import GitFolder, flux_definition
 from lib.key_service import KeyService
 from lib.pages import yaml_block
 from lib.paths import SAMPLES
@@ -113,20 +113,15 @@ def documented_deployment(namespace: str) -> Object:
     return workload("Deployment", "shop", pod_spec(field(recipe, IMAGE)), **recipe["metadata"])
 
 
-def flux_definition(group: str, version: str, kind: str, plural: str) -> Object:
-    """Stands in for a CRD of Flux, whose controllers do not run here."""
-    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
-    return {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": f"{plural}.{group}.toolkit.fluxcd.io"},
-            "spec": {"group": f"{group}.toolkit.fluxcd.io", "scope": "Namespaced", "names": {"kind": kind, "plural": plural},
-                     "versions": [{"name": version, "served": True, "storage": True, "schema": schema}]}}
-
-
 def test_kustomization_follows_a_channel_as_documented(cluster: Cluster, git: GitFolder, cleanup: ExitStack) -> None:
     api, supplier = cluster.api, cleanup.enter_context(ChartSupplier(cluster))
     cluster.rempart("enforce", "france", "--yes")
     waves = [{"name": one, "namespaceSelector": {"matchLabels": {"wave": one}}} for one in NAMESPACES]
     variables, kustomization = load(yaml_block("airlock-charts.md", "postBuild"))
-    platform = [region(), supplier.airlock(waves), variables]
+    mapping = {"image.repository": "{registry}/{repository}@sha256", "image.tag": "{sha256}"}
+    channel = {"name": "web", "chart": {"repository": "acme/shop", "values": {"replicaCount": 2}},
+               "images": [{"name": "web", "repository": "acme/web", "values": mapping}]}
+    platform = [region(), supplier.airlock(waves, source={"channels": [channel]}), variables]
     git.commit(*platform)
     git.sync()
     application = GitFolder(cluster, kustomization)
@@ -166,7 +161,8 @@ def test_kustomization_follows_a_channel_as_documented(cluster: Cluster, git: Gi
     sync_when_due("staging", "2.0.0")
     source, installed = (api.get(kind, "shop", "staging")["spec"] for kind in ("OCIRepository", "HelmRelease"))
     assert (source["url"], source["ref"]["digest"]) == (f"oci://{supplier.host}/acme/shop", chart)
-    assert "{repository}@{digest}".format_map(installed["values"]["image"]) == supplier.image("2.0.0")
+    assert "{repository}:{tag}".format_map(installed["values"]["image"]) == supplier.image("2.0.0")
+    assert installed["values"]["replicaCount"] == 2
     api.wait_for_deletion("Deployment", "shop", "staging")  # pruned
 
     supplier.cluster.rempart("release", "abort", "web-2.0.0")

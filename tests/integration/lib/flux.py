@@ -21,3 +21,11 @@ class GitFolder:
         """Returns what happened to each object: {"Deployment/acme/shop": "unchanged"}."""
         output = self._cluster.run(optional_tool("flux", "flux-sync"), self._folder, self._kustomization).stdout
         return dict(line.split(" ", 1) for line in output.splitlines() if line)
+
+
+def flux_definition(group: str, version: str, kind: str, plural: str) -> Object:
+    """Stands in for a CRD of Flux, whose controllers do not run here."""
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    return {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": f"{plural}.{group}.toolkit.fluxcd.io"},
+            "spec": {"group": f"{group}.toolkit.fluxcd.io", "scope": "Namespaced", "names": {"kind": kind, "plural": plural},
+                     "versions": [{"name": version, "served": True, "storage": True, "schema": schema}]}}

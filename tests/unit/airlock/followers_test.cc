@@ -272,7 +272,7 @@ TEST_F(FollowersTest, PlainContainersAreMatchedByRepository) {
   EXPECT_EQ(written("localhost/acme/web:v1@" + Digest('1')), "sas.example:5000/acme/web:v1@" + Digest('2'));
   EXPECT_EQ(written("other/acme/web"), "");
   EXPECT_EQ(written(wanted), "");
-  EXPECT_EQ(ImageValues(release, "sas.example:5000").at("vendor.web.web.image"), wanted);
+  EXPECT_EQ(ImageValues(release, {.registry = "sas.example:5000"}).at("vendor.web.web.image"), wanted);
   release.images.insert(release.images.begin(), {"worker", "acme/web", Digest('9')});
   EXPECT_EQ(written("acme/web@" + Digest('1')), wanted) << "by the name of the image that it runs";
   EXPECT_EQ(written("acme/web:1"), "") << "it could be either";

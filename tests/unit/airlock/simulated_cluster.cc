@@ -173,6 +173,7 @@ void SimulatedCluster::Store(Candidate& candidate, const Progress& progress) {
         {"version", candidate.version},
         {"images", Json::array({image})},
         {"aborted", candidate.aborted},
+        {"rollback", {{"except", candidate.forward}}},
         {"attempt", candidate.attempt}}}};
   const auto decode = [&] { return *api::DecodeRelease(*kube::ParseOnThread(object.dump())); };
   const auto before = memory_.stores.releases.Get({"", candidate.name});

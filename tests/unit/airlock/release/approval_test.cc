@@ -57,6 +57,26 @@ TEST_F(ApprovalTest, TheQuorumCountsDifferentPeople) {
   EXPECT_THAT(Judge().approvers, ElementsAre("office", "audit"));
 }
 
+TEST_F(ApprovalTest, StopOnFailureIsSignedBothWays) {
+  Approve(0);
+  release_.stops_on_failure = false;
+  EXPECT_THAT(Judge().approvers, ElementsAre("office"));
+  release_.stops_on_failure = true;
+  Approve(1);
+  EXPECT_THAT(Judge().approvers, ElementsAre("ops"));
+  release_.stops_on_failure.reset();
+  EXPECT_THAT(Judge().approvers, ElementsAre("office"));
+}
+
+TEST_F(ApprovalTest, ATagIsSignedIfAChartRendersIt) {
+  release_.chart = {api::kChartName, "acme/shop", "sha256:1", "", "2.4.1"};
+  airlock_.channels = {{"web", {{.name = "web", .values = {{"image.tag", "{tag}@{digest}"}}}}}};
+  Approve(0);
+  EXPECT_THAT(Judge().approvers, ElementsAre("office"));
+  release_.images.front().tag = "9.9.9";
+  EXPECT_THAT(Judge().approvers, IsEmpty());
+}
+
 TEST_F(ApprovalTest, UrgencyIsSignedWithItsReasonAndSoak) {
   Approve(0);
   release_.urgent = {.reason = "CVE"};

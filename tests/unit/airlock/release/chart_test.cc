@@ -1,17 +1,24 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "operator/airlock/due_images.h"
 #include "operator/airlock/reception/selection.h"
 #include "operator/airlock/release/membership.h"
+#include "operator/api/helm.h"
+#include "src/oci/helm_chart.h"
+#include "tests/unit/airlock/fake_registry.h"
 
 namespace rempart::airlock::chart_test {
 namespace {
 
 using ::testing::Contains;
 using ::testing::Each;
+using ::testing::HasSubstr;
 using ::testing::Key;
 using ::testing::MatchesRegex;
 using ::testing::Pair;
@@ -40,10 +47,11 @@ TEST(ImageVariables, AreNamesThatFluxAccepts) {
   release.channel = "web-eu";
   release.images = {{"app", "acme/web", "sha256:1"}};
   release.chart = Chart("1.2.0");
-  const kube::Labels own = ImageVariables(release, "r.example", "");
+  const api::Airlock airlock{.registry = "r.example"};
+  const kube::Labels own = ImageVariables(release, airlock, "");
   EXPECT_THAT(own, Each(Key(MatchesRegex("[_a-zA-Z][_a-zA-Z0-9]*"))));
   EXPECT_THAT(own, Contains(Pair("_3ds__fr_web__eu_app_image", "r.example/acme/web@sha256:1")));
-  EXPECT_THAT(ImageVariables(release, "r.example", "acme"),
+  EXPECT_THAT(ImageVariables(release, airlock, "acme"),
               Contains(Pair("acme_3ds__fr_web__eu_chart_repository", "oci://r.example/acme/shop")));
 }
 
@@ -52,6 +60,50 @@ TEST(TagOfAppVersion, IsNeverATagThatMoves) {
   EXPECT_EQ(reception::TagOfAppVersion(image, {"latest", "v1.2.0", "1.3.0"}, "1.2.0"), "v1.2.0");
   EXPECT_EQ(reception::TagOfAppVersion(image, {"latest", "1.3.0"}, "1.2.0"), std::nullopt);
   EXPECT_EQ(reception::TagOfAppVersion(image, {"latest"}, "latest"), std::nullopt);
+}
+
+TEST(ReadHelmChart, AcceptsAnIndexWithExactlyOneChart) {
+  test::FakeRegistry registry;
+  const auto descriptor = [&](const std::string& type, const std::string& bytes) {
+    return Json{{"mediaType", type}, {"digest", registry.Add(bytes)}, {"size", bytes.size()}};
+  };
+  const auto manifest = [&](const char* config_type, std::string_view layer_type, const char* layer) {
+    const Json one = {{"schemaVersion", 2},
+                      {"config", descriptor(config_type, R"({"name": "shop", "version": "1.2.0"})")},
+                      {"layers", Json::array({descriptor(std::string(layer_type), layer)})}};
+    return descriptor(oci::kManifestType, one.dump());
+  };
+  const auto read = [&](const std::vector<Json>& entries) {
+    const Json index = {{"schemaVersion", 2}, {"mediaType", oci::kIndexType}, {"manifests", entries}};
+    const auto chart =
+        oci::ReadHelmChart(registry, "acme/shop", *registry.GetManifest("", registry.Add(index.dump()), {}), {});
+    return chart ? oci::FetchChartArchive(registry, "acme/shop", *chart, {}).value() : chart.error().message;
+  };
+  constexpr const char* kHelmConfig = "application/vnd.cncf.helm.config.v1+json";
+  const Json chart = manifest(kHelmConfig, oci::kChartLayerType, "first");
+  const Json image = manifest("application/vnd.oci.image.config.v1+json", "application/vnd.in-toto+json", "{}");
+  EXPECT_EQ(read({image, chart}), "first");
+  EXPECT_THAT(read({image}), HasSubstr("is not a Helm chart"));
+  EXPECT_THAT(read({chart, manifest(kHelmConfig, oci::kChartLayerType, "second")}), HasSubstr("several charts"));
+  EXPECT_THAT(read({chart, manifest("text/plain", "application/tar+gzip", "hidden")}), HasSubstr("several charts"));
+}
+
+TEST(DecodeFluxRelease, AFailureCountsOnlyUntilTheChartHasBeenDeployed) {
+  const auto phase = [](const std::vector<std::pair<const char*, const char*>>& history, const char* target = "") {
+    Json object = {{"metadata", {{"name", "shop"}, {"namespace", "acme"}, {"uid", "1"}, {"resourceVersion", "1"}}},
+                   {"spec", {{"targetNamespace", target}}},
+                   {"status", {{"lastAttemptedRevisionDigest", "new"}}}};
+    for (const auto& [digest, status] : history)
+      object["status"]["history"].push_back({{"ociDigest", digest}, {"status", status}});
+    const auto release = api::DecodeFluxRelease(*kube::ParseOnThread(object.dump()));
+    return release ? std::optional(release->install.phase) : std::nullopt;
+  };
+  using enum api::HelmInstall::Phase;
+  EXPECT_EQ(phase({{"new", "failed"}, {"old", "deployed"}}), kFailed);
+  EXPECT_EQ(phase({{"old", "deployed"}, {"new", "failed"}, {"old", "superseded"}}), kFailed) << "Flux rolled back";
+  EXPECT_EQ(phase({{"new", "failed"}, {"new", "deployed"}}), kDeployed);
+  EXPECT_EQ(phase({{"old", "deployed"}}), std::nullopt) << "Helm changed nothing";
+  EXPECT_EQ(phase({{"new", "failed"}}, "other"), std::nullopt) << "it must not speak for another tenant";
 }
 
 }  // namespace

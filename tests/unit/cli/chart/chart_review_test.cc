@@ -46,7 +46,7 @@ RenderedChart Rendered(const std::string& output) {
 }
 
 ChartReview Review(const std::string& before, const std::string& after) {
-  return ReviewChart(Rendered(before), Rendered(after), {}, {}).value();
+  return ReviewChart({Rendered(before), Rendered(after)}, {}, {}).value();
 }
 
 TEST(ChartReview, NeedsAcceptanceForEachPermissionThatIsWider) {
@@ -97,7 +97,7 @@ TEST(ChartReview, RefusesMorePermissionsThanItCanCompare) {
   std::string words;
   for (int i = 0; i < 100; ++i) words += fmt::format("w{},", i);
   const std::string rule = fmt::format("{{apiGroups: [{0}], resources: [{0}], verbs: [{0}]}}", words);
-  const auto review = ReviewChart({}, Rendered(Grant("Role", "a", rule)), {}, {});
+  const auto review = ReviewChart({{}, Rendered(Grant("Role", "a", rule))}, {}, {});
   ASSERT_FALSE(review);
   EXPECT_THAT(review.error().message, HasSubstr("more than 200000 permissions"));
 }
@@ -119,6 +119,49 @@ TEST(ChartReview, ACrdNeedsAcceptanceOnlyIfItDropsAVersionOrConverts) {
                                         "name: a.b, annotations: {helm.sh/hook: pre-install}", "spec: {" + one + "}"))
                   .Describe(false),
               HasSubstr("can delete its data"));
+}
+
+TEST(ChartReview, ShowsWhatARollbackDeletesUnlessHelmKeepsIt) {
+  const std::string base = Manifest("v1", "Service", "name: web", "");
+  const auto with = [&](const char* kind, const char* annotations, const char* rest = "") {
+    return Review(base, base + Manifest("v1", kind, fmt::format("name: data, annotations: {{{}}}", annotations), rest))
+        .Describe(true);
+  };
+  EXPECT_THAT(with("PersistentVolumeClaim", ""),
+              HasSubstr("Deleted by a rollback: 1\n    PersistentVolumeClaim/data is new"));
+  EXPECT_THAT(with("CustomResourceDefinition", ""), HasSubstr("with its objects in all namespaces"));
+  EXPECT_THAT(with("StatefulSet", "",
+                   "spec: {volumeClaimTemplates: [{}], persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}}"),
+              HasSubstr("Deleted by a rollback"));
+  for (const std::string& safe : {with("PersistentVolumeClaim", "helm.sh/resource-policy: keep"), with("ConfigMap", ""),
+                                  with("StatefulSet", "", "spec: {volumeClaimTemplates: [{}]}")})
+    EXPECT_THAT(safe, Not(HasSubstr("Deleted by a rollback")));
+}
+
+TEST(ChartReview, WarnsOfImmutableFieldsButNotOfTheirDefaults) {
+  const auto fails = [](const char* version, const char* kind, const char* before, const char* after) {
+    return Review(Manifest(version, kind, "name: a", before), Manifest(version, kind, "name: a", after))
+        .Describe(true)
+        .contains("so the upgrade fails");
+  };
+  EXPECT_TRUE(fails("apps/v1", "StatefulSet",
+                    "spec: {volumeClaimTemplates: [{metadata: {labels: {helm.sh/chart: a-1}}}]}",
+                    "spec: {volumeClaimTemplates: [{metadata: {labels: {helm.sh/chart: a-2}}}]}"));
+  EXPECT_TRUE(fails("apps/v1", "Deployment", "spec: {selector: {matchLabels: {a: b}}}",
+                    "spec: {selector: {matchLabels: {a: c}}}"));
+  EXPECT_TRUE(fails("batch/v1", "Job", "spec: {template: {image: a}}", "spec: {template: {image: b}}"));
+  EXPECT_TRUE(fails("v1", "ConfigMap", "immutable: true\ndata: {a: b}", "immutable: true\ndata: {a: c}"));
+  EXPECT_FALSE(fails("v1", "ConfigMap", "data: {a: b}", "immutable: true\ndata: {a: c}"));
+  EXPECT_FALSE(fails("apps/v1", "StatefulSet", "spec: {volumeClaimTemplates: [{metadata: {name: a}}]}",
+                     "spec: {podManagementPolicy: OrderedReady, volumeClaimTemplates: [{apiVersion: v1, metadata: "
+                     "{name: a, labels: {}}}]}"));
+  EXPECT_FALSE(fails("apps.kruise.io/v1", "StatefulSet", "spec: {serviceName: a}", "spec: {serviceName: b}"));
+}
+
+TEST(ChartReview, NothingCountsAsAcceptedIfTheEarlierValuesAreUnknown) {
+  const RenderedChart chart = Rendered(Grant("Role", "a", kReadSecrets));
+  EXPECT_THAT(ReviewChart({chart, chart}, {}, {})->NamesToAccept(), IsEmpty());
+  EXPECT_THAT(ReviewChart({chart, chart, false}, {}, {})->NamesToAccept(), ElementsAre("Role/a"));
 }
 
 TEST(ChartReview, AVersionLabelIsNoChangeButAnotherNamespaceIs) {

@@ -1,0 +1,268 @@
+#include "operator/airlock/rollout/rollback_holds.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+
+namespace rempart::airlock {
+namespace {
+
+using api::Say;
+using HoldReason = RollbackHold::Reason;
+using Releases = std::span<const PlannedRelease>;
+
+// The first was healthy before the rollback. The second had failed with the release already.
+constexpr const char *kRollbackFailed = "RollbackFailed", *kNotRecovered = "NotRecovered";
+
+bool HasRolledOut(const PlannedRelease& one) { return one.now.state == State::kRolledOut && !one.Withdrawn(); }
+
+bool IsOlder(Releases releases, const std::string& name, const PlannedRelease& than) {
+  const auto it = std::ranges::find(releases, name, &PlannedRelease::name);
+  return it != releases.end() && than.NewerThan(&*it);
+}
+
+bool IsDown(const Follower& follower, const WaveRule& rule, Deadlines& deadlines) {
+  if (follower.failed || (follower.fails_at && deadlines.Passed(*follower.fails_at))) return true;
+  return !follower.ready && !follower.moving && follower.obstacle == Obstacle::kNone &&
+         deadlines.Passed(follower.since + rule.fail_after - follower.unready_before);
+}
+
+std::string FailureOf(const Follower& follower, const WaveProgress& wave) {
+  const auto it = wave.workloads.find(follower.key.ToString());
+  return it != wave.workloads.end() && it->second.standing == Standing::kFailed ? it->second.reason : "";
+}
+
+// The status keeps who was unready for other reasons, so that a restarted operator does not blame the rollback.
+void RememberExcuse(const Follower& follower, bool has_rolled_back, WaveProgress& wave) {
+  const std::string name = follower.key.ToString();
+  if (follower.ready)
+    std::erase(wave.excused, name);
+  else if ((!has_rolled_back || follower.changed) && std::ranges::count(wave.excused, name) == 0)
+    wave.excused.push_back(name);
+}
+
+void RecordFailure(const Follower& follower, const PlannedRelease& release, bool is_down, WaveProgress& wave,
+                   Deadlines& deadlines) {
+  const std::string failure = FailureOf(follower, wave), name = follower.key.ToString();
+  if (failure == kRollbackFailed || (!release.Withdrawn() && failure.empty())) return;
+  const bool had_failed = !failure.empty() && failure != "SharesValues";
+  const bool is_excused = !had_failed && (follower.changed || std::ranges::count(wave.excused, name) > 0);
+  if ((is_down && !is_excused) || InstallFailed(follower, follower.given, wave, deadlines))
+    wave.workloads[name] = {Standing::kFailed, had_failed ? kNotRecovered : kRollbackFailed, follower.runs};
+}
+
+bool IsRollbackStopped(const RollbackGuard& guard, const PlannedRelease& release) {
+  if (!release.Withdrawn() || release.release->forces_rollback) return false;
+  for (std::size_t i = 0; i < guard.waves.size(); ++i) {
+    const WaveProgress* wave = release.StartedWave(guard.waves[i].name);
+    if (wave == nullptr) continue;
+    std::set<std::string> broken;
+    for (const auto& [name, entry] : wave->workloads)
+      if (entry.reason == kRollbackFailed) broken.insert(name.substr(0, name.find('/')));
+    if (!broken.empty() && broken.size() > FailureBudget(guard.waves[i], *wave, guard.by_wave[i])) return true;
+  }
+  return false;
+}
+
+// Returns from when a chart newer than the rollback's target may have been installed in this wave. `releases` begin
+// with the one to leave. Nothing if there is no chart to return to.
+std::optional<WallTime> LeftTargetAt(Releases releases, const WaveRule& rule) {
+  WallTime earliest = WallTime::max();
+  for (const PlannedRelease& one : releases) {
+    if (&one != releases.data() && HasRolledOut(one))
+      return one.release->has_chart ? std::optional(earliest) : std::nullopt;
+    const WaveProgress* wave = one.StartedWave(rule.name);
+    // The status has only the last attempt.
+    if (one.release->attempt > 1 || (wave != nullptr && !wave->started) || (wave == nullptr && &one == releases.data()))
+      earliest = std::min(earliest, one.release->created);
+    else if (wave != nullptr)
+      earliest = std::min(earliest, wave->started.value_or(earliest));
+  }
+  return std::nullopt;
+}
+
+// The workloads that take one release together, and the release that is considered for them.
+struct HoldCase {
+  const FollowerList& group;
+  const WaveRule& rule;
+  Releases releases;  // that one, then the older ones
+  bool rollback_stopped;
+
+  template <class Predicate>
+  bool Any(Predicate matches) const {
+    return std::ranges::any_of(group, [&](const Follower* one) { return matches(*one); });
+  }
+
+  const DeletableData* FindNewData() const {
+    const auto since = releases.front().release->has_chart ? LeftTargetAt(releases, rule) : std::nullopt;
+    for (const Follower* one : group)
+      if (since && one->data && one->data->created >= *since) return &*one->data;
+    return nullptr;
+  }
+
+  std::optional<RollbackHold> Decide() const {
+    const PlannedRelease& one = releases.front();
+    const std::string& name = one.name();
+    const bool started = one.StartedWave(rule.name) != nullptr, is_retry = one.release->attempt > 1;
+    const bool runs = (started || is_retry || one.now.state == State::kRolledOut) &&
+                      Any([&](const Follower& member) { return member.runs == name; });
+    if (std::ranges::count(one.release->forward, group.front()->key.ns) > 0 && (runs || started))
+      return RollbackHold{&one, HoldReason::kExcepted};
+    // A hook may have migrated the data before any workload has the release.
+    const auto began = [&](const Follower& member) {
+      return one.FailedIn(member) || (member.given == name && member.installing);
+    };
+    if (one.stops && !one.Withdrawn() && (runs || Any(began))) return RollbackHold{&one, HoldReason::kStopsOnFailure};
+    if (!runs) return std::nullopt;
+    // Once Helm is on its way back, the older chart may create claims of its own.
+    const bool is_leaving = Any([&](const Follower& member) { return IsOlder(releases, member.given, one); });
+    if (const DeletableData* data = is_leaving ? nullptr : FindNewData())
+      return RollbackHold{&one, HoldReason::kWouldDeleteData, data->name};
+    // A retry forgets the stopped rollback, and must not resume it.
+    const bool awaits_retry = is_retry && !is_leaving && !started && !one.Withdrawn() && !IsFinal(one.now.state);
+    const auto is_unhealthy = [&](const Follower& member) { return !member.ReadyWith(name) || member.crashing; };
+    if ((rollback_stopped || awaits_retry) && !Any(is_unhealthy))
+      return RollbackHold{&one, HoldReason::kRollbackStopped};
+    return std::nullopt;
+  }
+};
+
+std::vector<FollowerList> GroupsOf(const FollowerList& followers) {
+  std::vector<FollowerList> groups;
+  std::map<std::string_view, std::size_t> by_namespace;
+  for (const Follower* follower : followers) {
+    const std::size_t index = follower->shares_values
+                                  ? by_namespace.try_emplace(follower->key.ns, groups.size()).first->second
+                                  : groups.size();
+    if (index == groups.size()) groups.emplace_back();
+    groups[index].push_back(follower);
+  }
+  return groups;
+}
+
+// Returns a workload that is still down after its rollback from `release`, or null.
+const Follower* FindDown(const RollbackGuard& guard, const PlannedRelease& release) {
+  const bool was_known = release.now.rollback_problem.reason == kRollbackFailed;
+  for (std::size_t i = 0; i < guard.waves.size(); ++i) {
+    const WaveProgress* wave = release.StartedWave(guard.waves[i].name);
+    if (wave == nullptr || wave->workloads.empty()) continue;
+    for (const Follower* one : guard.by_wave[i]) {
+      const std::string failure = FailureOf(*one, *wave);
+      if ((failure != kRollbackFailed && failure != kNotRecovered) ||
+          !IsOlder(guard.newest_first, one->given.empty() ? one->runs : one->given, release))
+        continue;
+      if (IsDown(*one, guard.waves[i], guard.deadlines) || InstallFailed(*one, one->given, *wave, guard.deadlines) ||
+          (was_known && (!one->ready || one->crashing)))
+        return one;
+    }
+  }
+  return nullptr;
+}
+
+RollbackProblem DescribeDataHold(const std::string& ns, const std::string& data, api::Language language) {
+  if (data.empty())
+    return {
+        ToString(HoldReason::kWouldDeleteData),
+        Say(language,
+            "namespace {} keeps the release, because the operator cannot tell whether a rollback deletes data: let "
+            "it list and watch persistentvolumeclaims and customresourcedefinitions",
+            "l'espace de noms {} garde la version, car l'opérateur ignore si un retour arrière supprime des données "
+            ": autorisez-le à lister et à surveiller les persistentvolumeclaims et les customresourcedefinitions",
+            ns)};
+  return {ToString(HoldReason::kWouldDeleteData),
+          Say(language,
+              "namespace {0} keeps the release, because a rollback could delete {1}. To keep that and roll back, run: "
+              "kubectl annotate -n {0} {1} helm.sh/resource-policy=keep",
+              "l'espace de noms {0} garde la version, car un retour arrière pourrait supprimer {1}. Pour conserver cet "
+              "objet et revenir en arrière, exécutez : kubectl annotate -n {0} {1} helm.sh/resource-policy=keep",
+              ns, data)};
+}
+
+}  // namespace
+
+std::string ToString(RollbackHold::Reason reason) {
+  constexpr std::array kNames{"Excepted", "StopsOnFailure", "WouldDeleteData", "RollbackStopped"};
+  return kNames.at(static_cast<std::size_t>(reason));
+}
+
+void RollbackGuard::Watch(PlannedRelease& release) const {
+  for (WaveProgress& wave : release.now.waves) {
+    const auto rule = std::ranges::find(waves, wave.name, &WaveRule::name);
+    if (rule == waves.end() || wave.state == WaveState::kWaiting || (!release.Withdrawn() && wave.workloads.empty()))
+      continue;
+    const bool is_recent =
+        release.Withdrawn() && (!IsWithdrawn(release.now.state) ||
+                                deadlines.now() < release.now.since.value_or(WallTime{}) + WatchTime(rule->fail_after));
+    for (const Follower* one : by_wave[rule - waves.begin()]) {
+      const bool had_it = one->came_from == release.name() || (one->came_from_unknown && is_recent);
+      if (is_recent) RememberExcuse(*one, had_it && one->runs != release.name(), wave);
+      if ((had_it || one->runs == release.name()) && IsOlder(newest_first, one->given, release))
+        RecordFailure(*one, release, had_it && one->runs == one->given && IsDown(*one, *rule, deadlines), wave,
+                      deadlines);
+    }
+  }
+}
+
+RollbackHolds RollbackGuard::FindHolds() const {
+  RollbackHolds holds;
+  std::vector<bool> stopped;
+  bool may_hold = false;
+  for (const PlannedRelease& one : newest_first) {
+    stopped.push_back(IsRollbackStopped(*this, one));
+    const Candidate& release = *one.release;
+    may_hold =
+        may_hold || stopped.back() || one.stops || release.has_chart || release.attempt > 1 || !release.forward.empty();
+  }
+  for (std::size_t wave = 0; may_hold && wave < waves.size(); ++wave) {
+    for (const FollowerList& group : GroupsOf(by_wave[wave])) {
+      for (std::size_t i = 0; i < newest_first.size(); ++i) {
+        const HoldCase one{group, waves[wave], Releases(newest_first).subspan(i), stopped[i]};
+        const PlannedRelease& release = newest_first[i];
+        if (HasRolledOut(release) && !one.Any([&](const Follower& member) { return release.FailedIn(member); })) break;
+        const auto hold = one.Decide();
+        if (!hold) continue;
+        for (const Follower* member : group) holds.emplace(member->key, *hold);
+        break;
+      }
+    }
+  }
+  return holds;
+}
+
+RollbackProblem RollbackGuard::FindProblem(const PlannedRelease& release, const RollbackHolds& holds) const {
+  const RollbackHolds::value_type *keeps_data = nullptr, *stopped = nullptr;
+  for (const auto& one : holds) {
+    const auto& [key, hold] = one;
+    if (hold.release != &release) continue;
+    if (hold.reason == HoldReason::kRollbackStopped && release.Withdrawn() && stopped == nullptr) stopped = &one;
+    if (hold.reason == HoldReason::kWouldDeleteData && keeps_data == nullptr &&
+        (release.Withdrawn() || release.FailedIn({.key = key})))
+      keeps_data = &one;
+  }
+  RollbackProblem problem;
+  if (const Follower* down = FindDown(*this, release))
+    problem = {kRollbackFailed,
+               Say(language,
+                   "{0} is down after the rollback. To give it the release back, run: kubectl rempart release forward "
+                   "{1} -n {2}",
+                   "{0} est en panne après le retour arrière. Pour lui rendre la version, exécutez : kubectl rempart "
+                   "release forward {1} -n {2}",
+                   down->key.ToString(), release.name(), down->key.ns)};
+  if (stopped != nullptr)
+    problem = {kRollbackFailed,
+               (problem.message.empty() ? "" : problem.message + Say(language, "; ", " ; ")) +
+                   Say(language,
+                       "the rollback broke a workload, so it has stopped for healthy ones such as {0}. To go on, run: "
+                       "kubectl rempart release abort {1} --force",
+                       "le retour arrière a cassé une charge de travail et s'est arrêté pour celles qui sont saines, "
+                       "comme {0}. Pour continuer, exécutez : kubectl rempart release abort {1} --force",
+                       stopped->first.ToString(), release.name())};
+  if (problem.reason.empty() && keeps_data != nullptr)
+    return DescribeDataHold(keeps_data->first.ns, keeps_data->second.data, language);
+  return problem;
+}
+
+}  // namespace rempart::airlock

@@ -1,0 +1,122 @@
+#include "operator/cli/deploy/tenant_namespace.h"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "operator/api/images.h"
+#include "operator/api/names.h"
+#include "operator/api/spec_reader.h"
+#include "operator/cli/common/field_managers.h"
+#include "src/base/json_members.h"
+#include "src/base/parse_number.h"
+#include "src/base/printable.h"
+#include "src/kube/list.h"
+
+namespace rempart::cli {
+namespace {
+
+Status Done(const Result<kube::Reply>& reply) { return reply ? Status() : Fail(reply.error()); }
+
+}  // namespace
+
+Status TenantNamespace::Subscribe() {
+  const auto existing = api_.Get(api::kConfigMaps, {name_, std::string(api::kImagesConfigMap)}, {});
+  if (existing || existing.error().kind != ErrorKind::kNotFound) return Done(existing);
+  const Json map = {{"apiVersion", "v1"}, {"kind", "ConfigMap"}, {"metadata", {{"name", api::kImagesConfigMap}}}};
+  const auto created = api_.Create(api::kConfigMaps, name_, map.dump(), {}, kPluginManagerQuery);
+  return !created && created.error().kind == ErrorKind::kConflict ? Status() : Done(created);
+}
+
+Result<DueRelease> TenantNamespace::ReadDue(const std::string& airlock, const std::string& channel) {
+  const auto reply = api_.Get(api::kConfigMaps, {name_, std::string(api::kImagesConfigMap)}, {});
+  const auto map = reply ? kube::ParseOnThread(reply->body) : Fail(reply.error());
+  if (!map) return Fail(map.error());
+  DueRelease due;
+  (*map)["metadata"]["annotations"].ForEachMember([&](std::string_view key, kube::View value) {
+    if (auto install = api::ReadDeployAnnotation(key, value.Str())) due.installs.push_back(*std::move(install));
+  });
+  const kube::View data = (*map)["data"];
+  const std::string suffix = "." + channel + ".version";
+  std::set<std::string> airlocks;
+  data.ForEachMember([&](std::string_view key, kube::View /*value*/) {
+    if (key.ends_with(suffix) && (airlock.empty() || key == airlock + suffix))
+      airlocks.emplace(key.substr(0, key.size() - suffix.size()));
+  });
+  if (airlocks.size() > 1)
+    return Fail(Error::Invalid(fmt::format("add --airlock with one of: {}", fmt::join(airlocks, ", "))));
+  if (airlocks.empty()) return due;
+  due.airlock = *airlocks.begin();
+  const std::string prefix = due.airlock + "." + channel + ".";
+  for (const auto& [key, field] : {std::pair{"version", &due.version},
+                                   {"release", &due.release},
+                                   {"chart", &due.chart},
+                                   {"helm-release", &due.helm_release},
+                                   {"state", &due.state},
+                                   {"failed-version", &due.failed_version}})
+    *field = Printable(data[prefix + key].Str(), 1000);
+  due.values = data[prefix + "values"].Str();
+  due.image_values = data[prefix + "image-values"].Str();
+  due.attempt = ParseNumber<int>(data[prefix + "attempt"].Str()).value_or(0);
+  data.ForEachMember([&](std::string_view key, kube::View value) {
+    if (key.starts_with(prefix) && key.ends_with(".image")) due.images.emplace_back(value.Str());
+  });
+  return due;
+}
+
+bool TenantNamespace::DeniesRelease(const std::vector<std::string>& images) {
+  // Pod Security would deny another pod before Rempart's policies see it.
+  const Json restricted = {{"runAsNonRoot", true},
+                           {"allowPrivilegeEscalation", false},
+                           {"capabilities", {{"drop", {"ALL"}}}},
+                           {"seccompProfile", {{"type", "RuntimeDefault"}}}};
+  Json pod = {{"apiVersion", "v1"}, {"kind", "Pod"}, {"metadata", {{"generateName", "rempart-deploy-"}}}};
+  Json& containers = pod["spec"]["containers"];
+  for (const std::string& image : images)
+    containers.push_back(
+        {{"name", fmt::format("image-{}", containers.size())}, {"image", image}, {"securityContext", restricted}});
+  const auto reply = api_.Create(api::kPods, name_, CompactJson(pod), {}, "dryRun=All");
+  return !reply && (reply.error().message.contains("RP-303") || reply.error().message.contains("RP-304"));
+}
+
+Result<std::vector<HelmWorkload>> TenantNamespace::ListHelmWorkloads() {
+  std::vector<HelmWorkload> workloads;
+  for (const kube::Resource* resource : {&api::kDeployments, &api::kStatefulSets, &api::kDaemonSets, &api::kCronJobs}) {
+    const auto add = [&](kube::View object) {
+      const kube::View metadata = object["metadata"], spec = object["spec"];
+      HelmWorkload one{resource,
+                       std::string(metadata["name"].Str()),
+                       api::ReadHelmMarks(metadata).release,
+                       std::string(metadata["labels"][api::kChannelLabel].Str()),
+                       {}};
+      const kube::View pod = (resource == &api::kCronJobs ? spec["jobTemplate"]["spec"] : spec)["template"]["spec"];
+      for (api::ContainerImage& container : api::ReadContainerImages(pod))
+        one.images.push_back(std::move(container.image));
+      if (!one.helm_release.empty() && metadata["ownerReferences"].Size() == 0) workloads.push_back(std::move(one));
+    };
+    kube::ListCall call;
+    call.ns = name_;
+    if (auto listed = kube::ForEachListed(api_, *resource, call, add, {}); !listed)
+      return Fail(std::move(listed).error());
+  }
+  return workloads;
+}
+
+Status TenantNamespace::Label(const HelmWorkload& workload, const std::string& airlock, const std::string& channel) {
+  Json labels = {{api::kChannelLabel, channel}};
+  if (api::kLabelValueRule.holds(airlock)) labels[std::string(api::kAirlockLabel)] = airlock;
+  const Json patch = {{"metadata", {{"labels", labels}}}};
+  return Done(api_.Patch(*workload.resource, {name_, workload.name}, kube::PatchType::kMerge, patch.dump(), false, {},
+                         {}, kPluginManagerQuery));
+}
+
+Status TenantNamespace::Report(const std::string& helm_release, const api::HelmInstall* install) {
+  Json patch;
+  patch["metadata"]["annotations"][std::string(api::kDeployAnnotationPrefix) + helm_release] =
+      install != nullptr ? Json(api::DeployAnnotationValue(*install)) : Json();
+  return Done(api_.Patch(api::kConfigMaps, {name_, std::string(api::kImagesConfigMap)}, kube::PatchType::kMerge,
+                         CompactJson(patch), false, {}, {}, kPluginManagerQuery));
+}
+
+}  // namespace rempart::cli

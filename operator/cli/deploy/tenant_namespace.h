@@ -1,0 +1,51 @@
+// What `release deploy` reads and writes in a tenant's namespace. Blocks; the plugin's main thread calls it.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "operator/api/helm.h"
+#include "src/base/result.h"
+#include "src/kube/api.h"
+
+namespace rempart::cli {
+
+// One channel's entries of the ConfigMap rempart-images. Tenants can edit them, so they are text from outside.
+struct DueRelease {
+  std::string airlock, version;  // "" until the namespace has a release
+  std::string release, chart, helm_release, values, image_values, state, failed_version;
+  int attempt = 0;
+  std::vector<std::string> images;
+  std::vector<api::HelmInstall> installs;  // of the whole namespace
+};
+
+struct HelmWorkload {
+  const kube::Resource* resource;
+  std::string name, helm_release, channel;
+  std::vector<std::string> images;
+};
+
+// The API client must outlive it.
+class TenantNamespace {
+ public:
+  TenantNamespace(kube::Api& api, std::string name) : api_(api), name_(std::move(name)) {}
+
+  const std::string& name() const { return name_; }
+  // Asks the operator for the ConfigMap, by creating it empty. One that exists stays as it is.
+  Status Subscribe();
+  // `airlock`: "" for any. Errors: kInvalid if several airlocks have the channel.
+  Result<DueRelease> ReadDue(const std::string& airlock, const std::string& channel);
+  // Whether the admission policies still deny one of the images: they learn of a wave a moment after the ConfigMap.
+  bool DeniesRelease(const std::vector<std::string>& images);
+  Result<std::vector<HelmWorkload>> ListHelmWorkloads();
+  Status Label(const HelmWorkload& workload, const std::string& airlock, const std::string& channel);
+  // Tells the wave of an attempt. Null removes the report.
+  Status Report(const std::string& helm_release, const api::HelmInstall* install);
+
+ private:
+  kube::Api& api_;
+  const std::string name_;
+};
+
+}  // namespace rempart::cli

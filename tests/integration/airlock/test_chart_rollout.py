@@ -1,0 +1,270 @@
+"""A wave sees a whole Helm release, and a rollback loses nothing. Tenants use `release deploy`, with the ClusterRole edit."""
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+from chart_tenants import App, Region, reviewed_permissions
+from supply_chain import has, now
+
+from lib.api import Object, condition, field
+from lib.charts import Files, package, role_files
+from lib.flux import flux_definition
+from lib.helm import helm3
+from lib.layered_chart import LABELS, WEB_IMAGE, chart_pod, claim, layered_chart, migration, template
+from lib.process import run
+from lib.wait import wait_until
+from lib.workloads import workload
+
+DEFINITION = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "wards.vendor.example"},
+              "spec": {"group": "vendor.example", "scope": "Namespaced", "names": {"kind": "Ward", "plural": "wards"},
+                       "versions": [{"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}]}}
+NO_NODE: Object = {"resources": {"requests": {"cpu": 1000}}}
+
+
+@pytest.fixture(scope="module")
+def region() -> Iterator[Region]:
+    with ExitStack() as stack:
+        started = Region(stack, "chart-rollout", {"enforcement": "Enforce", "images": {"requireRelease": True}})
+        started.api.apply(flux_definition("helm", "v2", "HelmRelease", "helmreleases"))
+        started.api.items("HelmRelease")  # waits until it is served
+        stack.enter_context(started.cluster.start_operator(as_chart=True))
+        yield started
+
+
+def only_if(test: str, files: Files) -> Files:
+    return {path: f"{{{{ if {test} }}}}\n{text}\n{{{{ end }}}}" for path, text in files.items()}
+
+
+def plain_upgrade(app: App, tenant: str, version: str, *flags: object, status: int = 0) -> None:
+    """Runs Helm without `release deploy`, so nothing is reported."""
+    app.wait_for_due(tenant, version)
+    app.deploy(tenant, version, "--dry-run")  # waits for the admission policies
+    app.region.cluster.run(app.helm, "upgrade", app.name, app.due(tenant, "chart"), "-n", f"{app.name}-{tenant}", "-f", "-", *flags,
+                           stdin=app.due(tenant, "values"), env=app.env, status=status)
+
+
+def test_crashing_subchart_fails_the_canary_and_its_pod_is_replaced_under_a_budget(region: Region, cleanup: ExitStack) -> None:
+    app = App(region, "blog", "canary", "prod", helm=helm3())
+    app.roll_out("1.0.0", "canary", "prod")
+    app.api.patch("StatefulSet", "db", {"metadata": {"labels": {"rempart.dev/channel": None, "rempart.dev/airlock": None}}}, "blog-canary")
+    app.configure(soak="1h")
+    app.offer("1.1.0")
+    app.approve("1.1.0")
+    production = cleanup.enter_context(app.start_deploy("prod", "1.1.0"))
+    plain_upgrade(app, "canary", "1.1.0")
+    app.wait_for_soak("1.1.0")
+    assert field(app.status("1.1.0"), "waves.0.total") == 2
+    app.crash("canary", app.image("db", "db-1.1.0"))
+    app.configure(soak="1h", failAfter="3s")
+    app.wait_for("1.1.0", "GoingBack", "blog-canary/statefulset/db: it has not been ready")
+    app.configure()
+    assert production.wait() == 1
+    has(production.output(), "1.1.0 has failed: namespace blog-prod is to run 1.0.0")
+    plain_upgrade(app, "canary", "1.0.0")
+    app.wait_for_pod("canary", app.image("db", "db-1.0.0"))
+    app.wait_for("1.1.0", "WentBack")
+
+
+def test_failed_upgrade_counts_and_a_typo_does_not(region: Region) -> None:
+    app = App(region, "typo", "canary")
+    app.roll_out("1.0.0", "canary")
+    app.offer("1.1.0", db_spec={"serviceName": "other"})
+    has(app.approve("1.1.0"), "StatefulSet/db changes an immutable field, so the upgrade fails\n        /spec/serviceName")
+    has(app.deploy("canary", "1.1.0", "--", "--no-such-flag", status=1), "does not count that as a failure")
+    has(app.deploy("canary", "--", "-n", "other", status=2), "before the --")
+    assert app.status("1.1.0")["state"] == "RollingOut"
+    has(app.deploy("canary", "1.1.0", "--follow", status=1), "counts that as a failure", "has rolled back to 1.0.0")
+    app.wait_for("1.1.0", "WentBack", "Helm failed to install the chart")
+
+    app.offer("1.2.0", db_spec={"serviceName": "other"})
+    app.approve("1.2.0")
+    plain_upgrade(app, "canary", "1.2.0", status=1)
+    app.wait_for_pod("canary", app.image("web", "1.2.0"))
+    app.configure(failAfter="3s")
+    app.wait_for("1.2.0", "GoingBack", "Helm upgraded only a part of the chart, and not statefulset/db")
+
+
+def test_failed_hook_counts_although_helm_deletes_it(region: Region) -> None:
+    app = App(region, "hook", "canary")
+    app.roll_out("1.0.0", "canary")
+    files = {path: text.replace('"backoffLimit"', '"activeDeadlineSeconds": 1, "backoffLimit"') for path, text in migration(NO_NODE).items()}
+    app.offer("1.1.0", files)
+    app.approve("1.1.0")
+    plain_upgrade(app, "canary", "1.1.0", status=1)
+    app.wait_for("1.1.0", "WentBack", "the chart's job/migrate failed")
+
+
+def test_failed_first_install_uses_the_failure_budget_with_deploy_and_with_flux(region: Region) -> None:
+    app = App(region, "first", "good", "denied", "flux", one_wave=True)
+    app.offer("1.0.0", only_if(".Values.invalid", {"templates/bad.yaml": "apiVersion: v1\nkind: Service\nmetadata: {name: bad}"}))
+    app.configure(soak="1h", maxFailures=1)
+    app.approve("1.0.0")
+    app.deploy("good", "1.0.0")
+    app.deploy("denied", "1.0.0", "--", "--set", "invalid=true", status=1)
+    app.wait_for("1.0.0", "RollingOut", "failed within maxFailures: first-denied/")
+    digest = app.due("good", "chart").partition("@")[2]
+    app.api.create({"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "first"}, "spec": {},
+                    "status": {"lastAttemptedRevisionDigest": digest, "history": [{"ociDigest": digest, "status": "failed", "lastDeployed": now()}]}},
+                   "first-flux")
+    app.wait_for("1.0.0", "Stopped", "first-flux/helm/first: Helm failed to install the chart (2 namespaces failed")
+
+
+def test_new_workload_of_the_chart_can_fail_its_wave(region: Region) -> None:
+    app = App(region, "worker", "canary")
+    app.roll_out("1.0.0", "canary")
+    app.configure(soak="1h")
+    app.offer("1.1.0", {"templates/worker.yaml": template(workload("Deployment", "worker", chart_pod(WEB_IMAGE, NO_NODE), labels=LABELS))})
+    app.approve("1.1.0")
+    app.deploy("canary", "1.1.0")
+    for name, tag in (("web", "1.1.0"), ("db", "db-1.1.0")):
+        app.wait_for_pod("canary", app.image(name, tag))
+    app.configure(soak="1h", failAfter="5s")
+    app.wait_for("1.1.0", "GoingBack", "worker-canary/deployment/worker: it has not been ready")
+
+
+def test_rollback_waits_until_a_new_claim_and_crd_are_kept(region: Region, cleanup: ExitStack) -> None:
+    app = App(region, "ward", "canary")
+    app.as_user = []  # a CRD needs an admin
+    app.roll_out("1.0.0", "canary")
+    app.configure(soak="1h")
+    app.offer("1.1.0", {"templates/data.yaml": template(claim("uploads"), DEFINITION)})
+    has(app.approve("1.1.0"), "Deleted by a rollback: 2", "PersistentVolumeClaim/uploads is new, so Helm would delete it with its data")
+    follow = cleanup.enter_context(app.start_deploy("canary", "1.1.0", "--follow"))
+    app.wait_for_soak("1.1.0")
+    app.release("abort", "ward-1.1.0", "--force")
+    assert follow.wait() == 1
+    has(follow.output(), "namespace ward-canary does not roll back")
+    commands: list[str] = []
+
+    def next_command() -> str:
+        problem = condition({"status": app.status("1.1.0")}, "RollbackHealthy")
+        command = problem.get("message", "").partition("run: ")[2]
+        return "" if command in commands or problem["reason"] != "WouldDeleteData" else command
+
+    for _ in range(2):
+        commands.append(wait_until("the command that keeps the data", next_command, retry=(KeyError,)))
+        assert app.due("canary") == "1.1.0"
+        region.cluster.run(*commands[-1].split())
+    app.wait_for_due("canary", "1.0.0")
+    app.deploy("canary")
+    app.wait_for("1.1.0", "Aborted")
+    for kept in (app.api.get("PersistentVolumeClaim", "uploads", "ward-canary"), app.api.get("CustomResourceDefinition", "wards.vendor.example")):
+        assert "deletionTimestamp" not in kept["metadata"]
+    app.api.wait_for_condition("Release", "ward-1.1.0", "RollbackHealthy")
+
+
+def test_release_with_a_migration_stops_instead_of_rolling_back(region: Region) -> None:
+    app = App(region, "cloud", "canary", "prod")
+    app.roll_out("1.0.0", "canary", "prod")
+    app.waves[1]["soak"] = "1h"
+    app.configure()
+    app.offer("2.0.0", migration())
+    has(app.approve("2.0.0", "--on-failure", "Stop"), "Job/migrate is a new hook: pre-upgrade", "approve with --on-failure Stop")
+    for tenant in ("canary", "prod"):
+        app.deploy(tenant, "2.0.0")
+    app.wait_for_soak("2.0.0", 1)
+    app.api.patch("Release", "cloud-2.0.0", {"spec": {"onFailure": None}})  # nobody signed that
+    app.crash("prod", app.image("web", "2.0.0"))
+    app.waves[1]["failAfter"] = "3s"
+    app.configure()
+    app.wait_for("2.0.0", "Stopped", "nothing rolls back")
+    wait_until("the ConfigMap to say so", lambda: app.due("canary", "state") == app.due("prod", "state") == "Failed")
+    assert app.due("canary") == app.due("prod") == "2.0.0"
+    before = app.api.get("Pod", "db-0", "cloud-canary")["metadata"]["uid"]
+    app.api.delete("Pod", "db-0", "cloud-canary")
+    app.api.wait_for("Pod", "db-0", lambda one: one["metadata"]["uid"] != before, "cloud-canary")
+    has(app.release("rollback", "cloud", "--to", "1.0.0", "--dry-run").output, "cloud-2.0.0 would be aborted", "If it has migrated data")
+
+
+def test_namespace_goes_forward_after_its_rollback_broke_it(region: Region) -> None:
+    app = App(region, "back", "canary", "prod")
+    app.roll_out("1.0.0", "canary", "prod")
+    app.configure(soak="1h")
+    app.offer("2.0.0", migration())
+    app.approve("2.0.0")
+    app.deploy("canary", "2.0.0")
+    app.wait_for_soak("2.0.0")
+    app.release("abort", "back-2.0.0")
+    app.wait_for_due("canary", "1.0.0")
+    app.deploy("canary", "1.0.0")
+    app.wait_for("2.0.0", "Aborted")
+    app.crash("canary", app.image("db", "db-1.0.0"))
+    app.configure(failAfter="3s")
+    app.api.wait_for_condition("Release", "back-2.0.0", "RollbackHealthy", status="False", reason="RollbackFailed",
+                               message="kubectl rempart release forward back-2.0.0 -n back-canary")
+    app.configure()
+    has(app.release("describe", "back-2.0.0").output, "Failed back-canary/statefulset/db: RollbackFailed")
+    has(app.release("forward", "back-2.0.0", "-n", "back-prod", status=1).output, "has not reached the wave")
+    app.release("forward", "back-2.0.0", "-n", "back-canary")
+    app.wait_for_due("canary", "2.0.0")
+    app.deploy("canary")
+    app.wait_for_pod("canary", app.image("db", "db-2.0.0"))
+    app.api.wait_for_condition("Release", "back-2.0.0", "RollbackHealthy")
+    assert app.due("prod") == "1.0.0"
+
+
+def test_review_shows_exactly_the_permissions_that_the_cluster_gains(region: Region, work: Path) -> None:
+    app = App(region, "truth", "canary")
+    app.as_user = []
+    files = ({"templates/account.yaml": template({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "shop"}})} |
+             role_files("Role", "always", "configmaps", "get") | only_if(".Values.everywhere", role_files("ClusterRole", "reader", "secrets", "list")) |
+             only_if('.Capabilities.APIVersions.Has "rempart.dev/v1alpha1/Release"', role_files("Role", "served", "pods", "get")) |
+             only_if('.Capabilities.APIVersions.Has "later.example/v1"', role_files("Role", "later", "services", "get")))
+    app.offer("1.0.0", files)
+    review = app.approve("1.0.0")
+    app.deploy("canary", "1.0.0")
+    app.wait_for("1.0.0", "RolledOut")
+    before = app.permissions("canary")
+    assert reviewed_permissions(review) == before == {("shop", "get", "configmaps"), ("shop", "get", "pods")}
+
+    # Neither the values nor the API change the templates, and the running release keeps the values that were approved.
+    app.api.apply(json.loads(json.dumps(DEFINITION).replace("vendor.example", "later.example").replace("Ward", "Later")))
+    app.api.items("Later")
+    app.channel["chart"]["values"] = {"everywhere": True}
+    app.configure()
+    app.offer("1.1.0", files | {"crds/new.yaml": template(DEFINITION).replace("vendor.example", "skipped.example")})
+    assert "everywhere" not in app.due("canary", "values")
+    review = app.approve("1.1.0")
+    has(review, "CustomResourceDefinition/wards.skipped.example is new in crds/, which an upgrade skips")
+    app.deploy("canary", "1.1.0")
+    app.wait_for("1.1.0", "RolledOut")
+    assert reviewed_permissions(review) == app.permissions("canary") - before == {("shop", "list", "secrets"), ("shop", "get", "services")}
+    assert not app.api.find("CustomResourceDefinition", "wards.skipped.example")
+
+    # An approver's own file counts like the channel's values.
+    (work / "off.yaml").write_text("everywhere: false")
+    app.offer("1.2.0", files)
+    app.approve("1.2.0", "-f", work / "off.yaml")
+    app.deploy("canary", "1.2.0", "--", "-f", work / "off.yaml")
+    app.wait_for("1.2.0", "RolledOut")
+    app.offer("1.3.0", files)
+    has(app.release("describe", "truth-1.3.0").output, "approved with other values", "! Role/always")
+    assert reviewed_permissions(app.release("describe", "truth-1.3.0", "--previous-values", work / "off.yaml").output) == {("shop", "list", "secrets")}
+    has(app.deploy("canary", status=2), "has values of its own, which this upgrade would drop")
+
+
+def test_channel_is_proposed_for_each_way_to_name_an_image(work: Path) -> None:
+    images = {"whole": "{{ .Values.wholeImage }}", "sha": "{{ .Values.sha.repository }}:{{ .Values.sha.tag }}{{ with .Values.sha.sha }}@sha256:{{ . }}{{ end }}",
+              "flavor": "{{ .Values.flavor.repository }}:{{ .Values.flavor.tag | default (print .Chart.AppVersion `-apache`) }}",
+              "labelled": "{{ .Values.labelled.repository }}:{{ .Values.labelled.tag }}", "fixed": "vendor.example/acme/fixed:1"}
+    labels = {"labelled": {"version": "{{ .Values.labelled.tag | trunc 63 }}"}}
+    values = {"image": {"registry": "vendor.example", "repository": "acme/web"}, "wholeImage": "vendor.example/acme/whole:v3",
+              "sha": {"repository": "vendor.example/acme/sha", "tag": "1"}, "flavor": {"repository": "nextcloud", "tag": None},
+              "labelled": {"repository": "vendor.example/acme/labelled", "tag": "2"}, "unused": {"repository": "vendor.example/acme/sha", "tag": "9"}}
+    objects = (workload("Deployment", name, chart_pod(image), labels=labels.get(name, {})) for name, image in images.items())
+    archive = package(layered_chart("shop", "11", {"values.yaml": json.dumps(values), "templates/more.yaml": template(*objects)}), "2.0.0")
+    proposed = run("kubectl-rempart", "release", "channel", archive, "-o", "json", env={"KUBECONFIG": work / "none"}, status=1)
+    has(proposed.output, "no value was found that sets vendor.example/acme/fixed:1 in Deployment/fixed")
+    found = {one.pop("name"): one for one in json.loads(proposed.stdout)[0]["images"]}
+    assert {name: one["values"] for name, one in found.items()} == {
+        "web": {"image.registry": "{registry}", "image.repository": "{repository}", "image.tag": "{tag}@{digest}"},
+        "db": {"db.image.repository": "{registry}/{repository}", "db.image.tag": "{tag}", "db.image.digest": "{digest}"},
+        "whole": {"wholeImage": "{registry}/{repository}:{tag}@{digest}"},
+        "sha": {"sha.repository": "{registry}/{repository}", "sha.tag": "{tag}@{digest}"},
+        "nextcloud": {"flavor.repository": "{registry}/{repository}", "flavor.tag": "{tag}@{digest}"},
+        "labelled": {"labelled.repository": "{registry}/{repository}@sha256", "labelled.tag": "{sha256}"}}
+    assert (found["nextcloud"]["repository"], found["nextcloud"]["tagPattern"]) == ("library/nextcloud", r"(\d+(?:\.\d+)*)\-apache")
+    has(run("kubectl-rempart", "release", "channel", "https://charts.vendor.example", status=2).output,
+        "helm pull NAME --repo https://charts.vendor.example", "helm push", "cosign sign")

@@ -50,7 +50,10 @@ void EnqueueAirlocks(const cache::Services& services, Memory& memory, const kube
   for (auto& children : caches.children) {
     children->AddListener([&caches, all, follower](const auto& before, const auto& after) {
       follower(caches.workloads.Get(Changed(before, after).meta.key));
-      if (MayFollow(caches, before) || MayFollow(caches, after)) all();
+      const bool completes = before && after && after->complete && !before->complete;
+      if (MayFollow(caches, before) || MayFollow(caches, after) ||
+          (completes && caches.HasSubscribers(after->meta.key.ns)))
+        all();
     });
   }
   caches.pods.AddListener([&caches, all, follower](const auto& before, const auto& after) {

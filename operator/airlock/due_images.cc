@@ -9,7 +9,6 @@
 #include "operator/airlock/release/membership.h"
 #include "operator/airlock/release/terms.h"
 #include "operator/airlock/rollout/version.h"
-#include "operator/airlock/rollout/wave_progress.h"
 #include "src/base/json_members.h"
 #include "src/kube/apply.h"
 #include "src/manifest/write_yaml.h"
@@ -92,8 +91,7 @@ kube::Labels ImageValues(const api::Release& release, const api::Airlock& airloc
   return data;
 }
 
-void DueImages::Describe(const api::Airlock& airlock, const std::vector<Follower>& followers, const ChannelPlan& plan,
-                         ByNamespace& due) const {
+void DueImages::Describe(const api::Airlock& airlock, const ChannelPlan& plan, ByNamespace& due) const {
   const auto has_failed = [](State state) { return IsWithdrawn(state) || state == State::kStopped; };
   std::map<std::string, std::size_t> contents;  // by release
   std::string failed_version;
@@ -103,7 +101,7 @@ void DueImages::Describe(const api::Airlock& airlock, const std::vector<Follower
     if (release->chart)
       contents[name] = std::hash<std::string>()(
           fmt::format("{} {}", release->attempt, CompactJson(TermsJson(TermsToInstall(*release, airlock)))));
-    if (has_failed(progress.state) && (failed_version.empty() || CompareVersions(release->version, failed_version) > 0))
+    if (has_failed(progress.state) && CompareVersions(release->version, failed_version) > 0)
       failed_version = release->version;
   }
   for (auto& [ns, one] : due) {
@@ -114,11 +112,17 @@ void DueImages::Describe(const api::Airlock& airlock, const std::vector<Follower
     one.failed_version = failed_version;
     one.contents = contents[one.release];
   }
-  for (const Follower& follower : followers) {
-    const auto one = plan.held.contains(follower.key) ? due.find(follower.key.ns) : due.end();
-    if (one != due.end() && std::ranges::any_of(plan.releases.at(one->second.release).waves,
-                                                [&](const WaveProgress& wave) { return HasFailed(follower, wave); }))
-      one->second.state = "Failed";
+  // A namespace can also fail alone, within the failure budget.
+  for (const auto& [name, progress] : plan.releases) {
+    const auto release = contents.contains(name) ? stores_.releases.Get({"", name}) : nullptr;
+    for (const WaveProgress& wave : progress.waves)
+      for (const auto& [workload, entry] : wave.workloads) {
+        const auto one = due.find(workload.substr(0, workload.find('/')));
+        if (!release || entry.standing != Standing::kFailed || one == due.end()) continue;
+        if (one->second.release == name) one->second.state = "Failed";
+        if (CompareVersions(release->version, one->second.failed_version) > 0)
+          one->second.failed_version = release->version;
+      }
   }
 }
 
@@ -156,7 +160,7 @@ std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const st
     for (const std::string& ns : ListedBy(*map)) subscribe(readers.emplace(ns, map->meta.key.ns)->first);
   }
   std::erase_if(due, [](const auto& one) { return one.second.release.empty(); });
-  Describe(airlock, followers, plan, due);
+  Describe(airlock, plan, due);
   const std::scoped_lock lock(mutex_);
   const std::pair key(airlock.meta.key.name, channel);
   ByNamespace& before = due_[key];

@@ -47,8 +47,7 @@ class DueImages {
 
   // Returns the other namespaces whose values the ConfigMap gets.
   std::vector<std::string> ListedBy(const ImagesConfigMap& map) const;
-  void Describe(const api::Airlock& airlock, const std::vector<Follower>& followers, const ChannelPlan& plan,
-                ByNamespace& due) const;
+  void Describe(const api::Airlock& airlock, const ChannelPlan& plan, ByNamespace& due) const;
   std::vector<Due> DueIn(const std::string& ns);
   Status Apply(const Target& target, const Due& due, kube::ReconcileContext& context);
 

@@ -111,7 +111,8 @@ void FollowerState::Observe(const FollowerObservation& observed, Follower& follo
     const auto proves = [&](const FollowerPod& one) {
       return HasSucceeded(*one.pod) && IsOfRelease(*one.pod, observed);
     };
-    runs_.job_ran = runs_.job_ran || child->complete || std::ranges::any_of(observed.pods, proves);
+    runs_.job_ran =
+        runs_.job_ran || child->complete || observed.job_succeeded || std::ranges::any_of(observed.pods, proves);
     follower.idle = RunsJobs(*child) ? !runs_.job_ran : pods.ready == 0;
     follower.has_run = runs_.has_run = runs_.has_run || (!follower.idle && (follower.updated || !pods.others));
     template_hash_ = child->template_hash;

@@ -1,7 +1,6 @@
 #include "operator/airlock/followers.h"
 
 #include <algorithm>
-#include <ranges>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -62,7 +61,7 @@ std::map<std::string, std::vector<Follower>> Followers::Of(const api::Airlock& a
   AddPlain(airlock, now, channels);
   AddFailedInstalls(airlock, channels);
   for (auto& [channel, followers] : channels) std::ranges::sort(followers, {}, &Follower::key);
-  ForgetOthers(airlock);
+  ForgetOthers(airlock, now);
   return channels;
 }
 
@@ -87,104 +86,6 @@ void Followers::AddPlain(const api::Airlock& airlock, WallTime now, Channels& ch
   }
 }
 
-// All workloads of a Helm release are in the wave of its anchor, since one upgrade changes them all.
-void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallation& helm, std::size_t wave,
-                                WallTime now, std::vector<Follower>& followers) {
-  const cache::ChildPtr& first = helm.workloads().front();
-  const std::string& channel = first->subscription->channel;
-  const Duration fail_after = airlock.waves[wave].fail_after;
-  TrackedInstallation& tracked = installations_[helm.key()];
-  tracked.round = round_;
-  const auto given = memory_.stores.releases.Get({"", memory_.assignments.Get(PlainKey(*first)).value_or("")});
-  InstallProgress progress = given && given->chart ? helm.ProgressOf(*given) : InstallProgress();
-  if (std::exchange(tracked.idle_task, progress.idle_task) != progress.idle_task) tracked.idle_since = now;
-
-  const auto observe = [&](const cache::ChildPtr& child, const Follower* anchor, bool is_upgrading) {
-    return Observe(airlock,
-                   {PlainKey(*child), child->meta, channel, wave, nullptr, child, &helm, anchor, progress.is_running,
-                    is_upgrading && tracked.was_ready},
-                   now);
-  };
-  Follower anchor = observe(first, nullptr, false);
-  // A workload that appears later comes from the tenant's own change of values.
-  const bool is_upgrading =
-      progress.is_running || anchor.runs != anchor.given || now < tracked_.at(anchor.key).runs_since + fail_after;
-  const auto runs = memory_.stores.releases.Get({"", anchor.runs});
-  bool all_ready = anchor.ready;
-  for (const cache::ChildPtr& child : helm.workloads() | std::views::drop(1)) {
-    const auto seen = tracked_.find(PlainKey(*child));
-    if (seen != tracked_.end() && seen->second.round == round_) continue;
-    // A workload without any of the channel's images changes only with the chart.
-    if (!helm.HasChannelImage(*child) && (!runs || !runs->chart)) continue;
-    all_ready = followers.emplace_back(observe(child, &anchor, is_upgrading)).ready && all_ready;
-  }
-  if (runs && IsProven(*runs) && (all_ready || !given || given == runs)) tracked.was_ready = all_ready;
-
-  anchor.install_failure = std::move(progress.failure);
-  if (given && !progress.idle_task.empty() && !anchor.install_failure)
-    anchor.install_failure = {given->meta.key.name, InstallFailure::Cause::kJob, progress.idle_task,
-                              progress.idle_task_created, tracked.idle_since + fail_after};
-  if (!anchor.install_failure && !progress.is_running)
-    anchor.install_failure = FindIncompleteUpgrade(helm, anchor, fail_after);
-  anchor.data = helm.FindNewestData();
-  followers.push_back(std::move(anchor));
-}
-
-// Helm goes on after the API server has rejected one object, and nothing else tells of a plain `helm upgrade` that
-// failed.
-std::optional<InstallFailure> Followers::FindIncompleteUpgrade(const HelmInstallation& helm, const Follower& anchor,
-                                                               Duration fail_after) const {
-  std::vector<std::pair<std::string, const Tracked*>> managed;
-  for (const cache::ChildPtr& child : helm.workloads())
-    if (const auto it = tracked_.find(PlainKey(*child));
-        it != tracked_.end() && !child->helm->release.empty() && !child->helm->is_kept)
-      managed.emplace_back(it->first.name, &it->second);
-  const auto upgraded = std::ranges::find_if(managed, [&](const auto& one) {
-    return one.second->shows_chart && one.second->runs == anchor.given && !one.second->came_from.empty();
-  });
-  if (upgraded == managed.end()) return std::nullopt;
-  for (const auto& [name, tracked] : managed)
-    if (tracked->last_release == upgraded->second->came_from && !tracked->images.empty())
-      return InstallFailure{.release = anchor.given,
-                            .cause = InstallFailure::Cause::kIncomplete,
-                            .object = name,
-                            .counts_from = upgraded->second->runs_since + fail_after};
-  return std::nullopt;
-}
-
-// A first install can fail before it has a workload that follows the channel. The Helm release then stands for them.
-void Followers::AddFailedInstalls(const api::Airlock& airlock, Channels& channels) {
-  const Stores& stores = memory_.stores;
-  const auto add = [&](const std::string& ns_name, const api::HelmInstall& install) {
-    const auto known = installations_.find({ns_name, install.name});
-    if (install.phase != api::HelmInstall::Phase::kFailed ||
-        (known != installations_.end() && known->second.round == round_))
-      return;
-    const auto ns = caches_.namespaces.Get({"", ns_name});
-    const auto wave = ns ? airlock.WaveOf(ns->labels, {}) : std::nullopt;
-    if (!wave || !RegionNamespaces(caches_, airlock.region).Contains(*ns)) return;
-    for (const api::ReleasePtr& release : install.release.empty()
-                                              ? stores.ReleasedWith("chart:" + install.chart_digest)
-                                              : std::vector{stores.releases.Get({"", install.release})}) {
-      if (!release || release->airlock != airlock.meta.key.name || release->state != ToString(State::kRollingOut) ||
-          !IsInstallOf(install, *release) || std::ranges::count(release->started_waves, airlock.waves[*wave].name) == 0)
-        continue;
-      const kube::ObjectKey key{ns_name, "helm/" + install.name};
-      if (std::exchange(tracked_[key].round, round_) == round_) return;
-      channels[release->channel].push_back(
-          {.key = key,
-           .wave = *wave,
-           .shares_values = true,
-           .owner_writes = true,
-           .install_failure =
-               InstallFailure{.release = release->meta.key.name, .began = install.began.value_or(WallTime::max())}});
-    }
-  };
-  for (const auto& map : stores.config_maps.List())
-    for (const api::HelmInstall& install : map->installs) add(map->meta.key.ns, install);
-  for (const auto& flux : memory_.helm.flux_releases.List()) add(flux->meta.key.ns, flux->install);
-}
-
 void Followers::TrackChange(Tracked& tracked, Duration fail_after, WallTime now, Follower& follower) const {
   if (!tracked.runs.empty() && tracked.runs != tracked.last_release) {
     tracked.came_from = std::exchange(tracked.last_release, tracked.runs);
@@ -199,14 +100,26 @@ void Followers::TrackChange(Tracked& tracked, Duration fail_after, WallTime now,
   follower.came_from_unknown = tracked.came_from_unknown;
 }
 
+// The pods of a Job that was started by hand do not name their CronJob.
+bool Followers::HasSucceededJob(const api::Child& child, const Tracked& tracked) {
+  if (child.kind != api::ChildKind::kCronJob || tracked.digests.empty()) return false;
+  const bool has_new_image =
+      std::ranges::any_of(tracked.digests, [this](const std::string& one) { return NewestProvenWith(one).empty(); });
+  return std::ranges::any_of(caches_.CompleteJobsOf(child.meta.uid), [&](const cache::ChildPtr& job) {
+    return std::ranges::includes(job->image_digests, tracked.digests) &&
+           (has_new_image || job->meta.created >= tracked.runs_since);
+  });
+}
+
 // A rollback, the way forward again, or a fix of a release that failed.
 bool Followers::LeavesBadPods(const api::Airlock& airlock, const Follower& follower) const {
   const Stores& stores = memory_.stores;
   const auto runs = stores.releases.Get({"", follower.runs});
   if (!runs || follower.updated || follower.runs != follower.given) return false;
   if (std::ranges::count(runs->forward, follower.key.ns) > 0) return true;
-  if (const auto before = stores.releases.Get({"", follower.came_from}))
-    return !IsProven(*before) || CompareVersions(before->version, runs->version) > 0;
+  if (const auto before = stores.releases.Get({"", follower.came_from});
+      before && (!IsProven(*before) || CompareVersions(before->version, runs->version) > 0))
+    return true;
   return runs->chart &&
          std::ranges::any_of(stores.ReleasesOf(airlock.meta.key.name), [&](const api::ReleasePtr& other) {
            return other->channel == runs->channel && other->chart && ImagesAreWithdrawn(*other, other->state) &&
@@ -264,7 +177,8 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   tracked.state.Observe(
       {source.child.get(),
        source.helm != nullptr && tracked.images.empty() ? source.child->image_digests.get() : tracked.digests, pods,
-       wave.fail_after, now, ended, (chart_is_new || rolled_back) && tracked.shows_chart, source.installing},
+       wave.fail_after, now, ended, (chart_is_new || rolled_back) && tracked.shows_chart, source.installing,
+       source.child && HasSucceededJob(*source.child, tracked)},
       follower);
   if (chart_is_new && tracked.shows_chart)
     tracked.pods_of_chart = tracked.runs;
@@ -327,7 +241,7 @@ void Followers::FindRunning(const api::Airlock& airlock, const Source& source, c
                                  ? ShowsChart(ChartLabelIn(source.workload->labels), "", release, stores)
                                  : ShowsChart(ChartLabelIn(wish->labels), wish->chart_digest, release, stores);
     if (!shows_chart && MustShowChart(source.workload)) return false;
-    tracked.chart = release.chart ? ChartKey(*release.chart) : "";
+    tracked.chart = InstallKey(release);
     tracked.shows_chart = release.chart && shows_chart;
     std::set<std::string> digests;
     for (const ImageMatch& match : matches) digests.insert(match.image->digest);
@@ -383,8 +297,9 @@ const std::string& Followers::NewestProvenWith(const std::string& digest) {
   return it->second;
 }
 
-void Followers::ForgetOthers(const api::Airlock& airlock) {
-  std::erase_if(installations_, [&](const auto& one) { return one.second.round != round_; });
+void Followers::ForgetOthers(const api::Airlock& airlock, WallTime now) {
+  std::erase_if(installations_,
+                [&](const auto& one) { return one.second.round != round_ && now >= one.second.kept_until; });
   std::erase_if(tracked_, [&](const auto& one) {
     if (one.second.round == round_) return false;
     // Another airlock may have planned it by now.

@@ -40,7 +40,8 @@ class Followers {
   // A Helm release between plans.
   struct TrackedInstallation {
     std::uint64_t round = 0;
-    bool was_ready = false;  // all of it, when it last ran a release that had rolled out
+    WallTime kept_until{};   // without an anchor: an upgrade may rename it, and the label follows later
+    bool was_ready = false;  // all of it, before the upgrade that is under way
     std::string idle_task;
     WallTime idle_since{};
   };
@@ -56,7 +57,7 @@ class Followers {
     std::string last_release, came_from;  // the last two that it ran
     WallTime runs_since{};
     bool came_from_unknown = false, added_by_chart = false;
-    std::string chart;  // ChartKey of `runs`; "" if that has no chart
+    std::string chart;  // InstallKey of `runs`
     bool shows_chart = false;
     std::string pods_of_chart;  // the release whose unproven chart its pods may still come from
     std::uint64_t source_version = 0, child_version = 0, releases_version = 0, helm_version = 0;
@@ -68,6 +69,7 @@ class Followers {
                                                       Duration fail_after) const;
   void AddFailedInstalls(const api::Airlock& airlock, Channels& channels);
   void TrackChange(Tracked& tracked, Duration fail_after, WallTime now, Follower& follower) const;
+  bool HasSucceededJob(const api::Child& child, const Tracked& tracked);
   bool LeavesBadPods(const api::Airlock& airlock, const Follower& follower) const;
   Follower Observe(const api::Airlock& airlock, const Source& source, WallTime now);
   void FindRunning(const api::Airlock& airlock, const Source& source, const api::Release* given,
@@ -75,7 +77,7 @@ class Followers {
   std::map<std::string, std::string> FindUnprovenPods(const Tracked& tracked, const std::vector<cache::PodPtr>& pods);
   bool NodeIsLost(const api::Pod& pod) const;
   const std::string& NewestProvenWith(const std::string& digest);  // "" if none has rolled out
-  void ForgetOthers(const api::Airlock& airlock);
+  void ForgetOthers(const api::Airlock& airlock, WallTime now);
 
   const cache::Caches& caches_;
   Memory& memory_;

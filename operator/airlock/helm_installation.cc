@@ -85,7 +85,9 @@ bool HelmInstallation::Includes(const api::Child& child, bool has_other_channel)
   if (marks.instance == key_.name && marks.is_hook && !has_other_channel) return true;
   const bool may_be_its =
       marks.instance == key_.name || (marks.is_hook && marks.instance.empty()) || !child.controller_uid.empty();
-  return may_be_its && HasChannelImage(child);
+  return may_be_its && std::ranges::any_of(child.image_digests, [&](const std::string& digest) {
+           return std::ranges::count(memory_.stores.ReleasedWith(digest), channel_, &api::Release::channel) > 0;
+         });
 }
 
 const api::HelmInstall* HelmInstallation::FindInstall(const api::Release& release) const {
@@ -103,7 +105,7 @@ std::optional<bool> HelmInstallation::NamesChart(const api::Child& child, const 
           FindInstall(release) != nullptr);
 }
 
-// Whether the workloads have the release's images, and no earlier release with another chart had them all.
+// Whether the workloads have the release's images, and no earlier or reported release with another chart has them all.
 bool HelmInstallation::ImagesIdentify(const api::Release& release) const {
   std::set<std::string> digests;
   for (const cache::ChildPtr& one : workloads_)
@@ -111,7 +113,8 @@ bool HelmInstallation::ImagesIdentify(const api::Release& release) const {
       if (match.Applied()) digests.insert(match.image->digest);
   if (digests.empty()) return false;
   return std::ranges::none_of(memory_.stores.ReleasedWith(*digests.begin()), [&](const api::ReleasePtr& other) {
-    return other->channel == channel_ && CompareVersions(other->version, release.version) < 0 &&
+    return other->channel == channel_ &&
+           (CompareVersions(other->version, release.version) < 0 || FindInstall(*other) != nullptr) &&
            (!other->chart || !release.chart || other->chart->digest != release.chart->digest) &&
            std::ranges::all_of(digests, [&](const std::string& digest) { return HasDigest(*other, digest); });
   });
@@ -119,6 +122,12 @@ bool HelmInstallation::ImagesIdentify(const api::Release& release) const {
 
 bool HelmInstallation::RunsChart(const api::Child& workload, const api::Release& release) const {
   if (!release.chart) return true;
+  // Only a report tells two sets of values for one chart apart.
+  for (const api::HelmInstall& install : installs_)
+    if (const auto other = memory_.stores.releases.Get({"", install.release});
+        other && other->chart && other->chart->digest == release.chart->digest &&
+        InstallKey(*other) != InstallKey(release))
+      return false;
   if (const auto own = NamesChart(workload, release)) return *own;
   bool any_says = false;
   for (const cache::ChildPtr& other : workloads_) {

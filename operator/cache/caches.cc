@@ -46,6 +46,9 @@ Caches::Caches()
       if (child.helm) emit(child.meta.key.ns);
     });
   }
+  complete_job_by_controller_ = Children(api::ChildKind::kJob).AddIndex([](const api::Child& job, const auto& emit) {
+    if (job.complete && !job.controller_uid.empty() && !job.image_digests.empty()) emit(job.controller_uid.ToString());
+  });
   for (int k = 0; k < api::kGateKinds; ++k) {
     const auto kind = static_cast<api::GateKind>(k);
     auto& store = gate[static_cast<std::size_t>(k)];
@@ -212,6 +215,9 @@ bool Caches::HasSubscribers(const std::string& ns) const {
   return std::ranges::any_of(children, [&](const auto& store) { return store->AnyByIndex(child_subscribed_, ns); });
 }
 std::vector<ChildPtr> Caches::HelmChildren(const std::string& ns) const { return ChildrenByIndex(child_of_helm_, ns); }
+std::vector<ChildPtr> Caches::CompleteJobsOf(const std::string& uid) const {
+  return Children(api::ChildKind::kJob).ByIndex(complete_job_by_controller_, uid);
+}
 std::vector<ChildPtr> Caches::ChildrenByIndex(int index, std::string_view value) const {
   std::vector<ChildPtr> all;
   for (const auto& store : children) std::ranges::move(store->ByIndex(index, value), std::back_inserter(all));

@@ -111,6 +111,8 @@ class Caches {
   bool HasSubscribers(const std::string& ns) const;
   // The namespace's workloads and Jobs that may belong to a Helm release.
   std::vector<ChildPtr> HelmChildren(const std::string& ns) const;
+  // The Jobs with image digests that this CronJob controls.
+  std::vector<ChildPtr> CompleteJobsOf(const std::string& uid) const;
   // Those that the region holds, see HeldTo, and that have not ended.
   std::vector<PodPtr> PodsOfRegion(const std::string& region) const;
   // The region that the pod is held to, "" for none, see api::HeldTo.
@@ -133,6 +135,7 @@ class Caches {
       pod_by_region_, pod_by_region_label_, attestation_by_node_, pod_by_owner_, pod_by_image_;
   int child_by_image_ = 0, child_subscribed_ = 0, child_of_helm_ = 0;  // the same in the store of each kind
   std::array<int, api::kGateKinds> gate_by_region_{};
+  int complete_job_by_controller_ = 0;
   int node_by_lost_region_ = 0, node_by_holder_ = 0;
   mutable std::mutex mutex_;
   std::set<std::string> without_pods_;  // uids of deleted regions; guarded by mutex_

@@ -19,7 +19,8 @@ MIGRATION = migration(DATA | {"command": ["bash", "-c", "echo $VERSION >/data/sc
                       volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}])
 
 
-def test_failed_update_with_a_migration_loses_no_data(api: Api, cluster: RealCluster, registries: Registries, channel: Channel, tenant: Tenant) -> None:
+def test_failed_update_with_a_migration_loses_no_data(api: Api, cluster: RealCluster, registries: Registries, channel: Channel,
+                                                      tenant: Tenant) -> None:
     name, region, channels = channel.name, registries.region, []
     cluster.add_volume(cluster.paris, f"{name}-data")
 

@@ -37,6 +37,13 @@ std::string RepositoryKey(std::string_view airlock, std::string_view channel, st
 
 }  // namespace
 
+std::string InstallKey(const api::Release& release) {
+  if (!release.chart) return {};
+  const bool has_values = release.approved && !release.approved->image_values.empty();
+  return ChartKey(release.chart->digest) + " " +
+         (has_values && !release.approved->values.empty() ? DigestOf(release.approved->values) : "");
+}
+
 Stores::Stores()
     : airlocks("airlocks", api::DecodeAirlock),
       releases("releases", api::DecodeRelease),
@@ -47,7 +54,9 @@ Stores::Stores()
   by_digest_ = releases.AddIndex([](const api::Release& r, const auto& emit) {
     if (r.released_into.empty()) return;
     for (const api::ReleaseImage& image : r.images) emit(image.digest);
-    if (r.chart) emit(ChartKey(*r.chart));
+    if (!r.chart) return;
+    emit(ChartKey(r.chart->digest));
+    emit(InstallKey(r));
   });
   by_repository_ = releases.AddIndex([](const api::Release& r, const auto& emit) {
     for (const api::ReleaseImage& image : r.images) emit(RepositoryKey(r.airlock, r.channel, image.repository));

@@ -21,7 +21,9 @@ struct ImagesConfigMap {
 };
 
 // Stands for a release's chart in ReleasedWith. A container cannot have it as its digest.
-inline std::string ChartKey(const api::ReleaseImage& chart) { return "chart:" + chart.digest; }
+inline std::string ChartKey(const std::string& digest) { return "chart:" + digest; }
+// The same for the chart with the values that every namespace gets: new values need a test too. "" without a chart.
+std::string InstallKey(const api::Release& release);
 
 // Thread-safe, as its stores are.
 class Stores {

@@ -143,7 +143,8 @@ class WaveStep {
     if (!all && failed <= budget) return;
     wave_.state = WaveState::kBroken;
     message_ = Say(in_.language, "wave {} failed: {}: {}", "la vague {} a échoué : {} : {}", rule_.name,
-                   first->key.ToString(), WhyFailed(*first));
+                   InstallFailed(*first, release_, wave_, deadlines_) ? first->key.ns : first->key.ToString(),
+                   WhyFailed(*first));
     if (budget == 0) return;
     message_ += all ? Say(in_.language, " (every workload of the wave that ran it failed)",
                           " (toutes les charges de travail de la vague qui l'exécutaient ont échoué)")

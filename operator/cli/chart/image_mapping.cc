@@ -28,12 +28,14 @@ constexpr std::size_t kMaxProbes = 400;
 
 std::string ProbeDigest() { return "sha256:" + std::string(32, 'a') + std::string(32, '0'); }
 
-ImagesByPlace RenderedImages(const RenderedChart& chart) {
+// A mention, such as a flag of an operator, is an image to run only if a value sets it.
+ImagesByPlace RenderedImages(const RenderedChart& chart, bool with_mentions) {
   ImagesByPlace images;
   for (const auto& [key, forms] : chart.objects) {
     if (key.kind == "Secret" || IsTestHook(forms.front())) continue;
     for (const ImageUse& use : FindImageUses(forms.front()))
-      if (use.kind != ImageUse::Kind::kMention) images[fmt::format("{} {}", key.Name(), use.field)] = use.image;
+      if (with_mentions || use.kind != ImageUse::Kind::kMention)
+        images[fmt::format("{} {}", key.Name(), use.field)] = use.image;
   }
   return images;
 }
@@ -58,7 +60,8 @@ std::string JoinValuesPath(const reception::ValuesPath& path) {
   return text;
 }
 
-// The ways in which charts take an image, the most common first.
+// The ways in which charts take an image. A value of its own for the digest comes first: charts also use the tag as a
+// version.
 std::vector<TextsByPath> FormsOf(const ImageInValues& place, bool has_registry) {
   const std::string at = JoinValuesPath(place.path);
   if (place.key.empty()) return {{{at, "{registry}/{repository}:{tag}@{digest}"}}};
@@ -72,9 +75,9 @@ std::vector<TextsByPath> FormsOf(const ImageInValues& place, bool has_registry) 
   std::vector<TextsByPath> forms;
   for (const auto& [name_path, name] : names) {
     for (TextsByPath form :
-         {TextsByPath{{tag, "{tag}"}, {below + "digest", "{digest}"}}, TextsByPath{{tag, "{tag}@{digest}"}},
+         {TextsByPath{{tag, "{tag}"}, {below + "digest", "{digest}"}},
           TextsByPath{{tag, "{tag}"}, {below + "sha", "{sha256}"}},
-          TextsByPath{{tag, "{tag}"}, {below + "sha", "{digest}"}},
+          TextsByPath{{tag, "{tag}"}, {below + "sha", "{digest}"}}, TextsByPath{{tag, "{tag}@{digest}"}},
           TextsByPath{{tag, "{sha256}"}, {name_path, name.at(name_path) + "@sha256"}}}) {
       form.insert(name.begin(), name.end());
       forms.push_back(std::move(form));
@@ -91,7 +94,7 @@ class ImageMapper {
   Status Run(bool checks_schema) {
     const auto rendered = Render({}, false);
     if (!rendered) return Fail(rendered.error());
-    defaults_ = RenderedImages(*rendered);
+    defaults_ = RenderedImages(*rendered, true);
     std::set<std::string> upstream;
     for (const auto& [place, image] : defaults_) upstream.insert(image);
     for (const ImageInValues& place : reception::FindImagesInValues(chart_.values))
@@ -130,11 +133,11 @@ class ImageMapper {
       if (++probes_ > kMaxProbes) return;
       const auto rendered = Render(Filled(form, upstream), false);
       if (!rendered) continue;
-      const ImagesByPlace images = RenderedImages(*rendered);
+      const ImagesByPlace images = RenderedImages(*rendered, true);
       if (images == defaults_ && place.key == "repository") return;  // these values switch the image off
       const auto is_set = [&](const auto& one) { return WasAt(one.first) == image && IsProbe(one.second, upstream); };
       const auto is_other = [&](const auto& one) { return WasAt(one.first) != one.second && !is_set(one); };
-      if (std::ranges::none_of(images, is_set) || std::ranges::any_of(images, is_other) ||
+      if (std::ranges::none_of(images, is_set) || std::ranges::any_of(RenderedImages(*rendered, false), is_other) ||
           std::ranges::any_of(rendered->objects, [](const auto& one) { return HasDigestInLabel(one.second.front()); }))
         continue;
       return Add(form, image);
@@ -180,7 +183,7 @@ class ImageMapper {
     for (const MappedImage& one : mapping_.images) all.merge(Filled(one.image.values, ParseImage(one.upstream)));
     const auto rendered = Render(all, checks_schema);
     if (!rendered) return Fail(Error(rendered.error()).While("render the chart with the proposed values"));
-    for (const auto& [place, image] : RenderedImages(*rendered))
+    for (const auto& [place, image] : RenderedImages(*rendered, false))
       if (ParseImage(image).digest != ProbeDigest())
         mapping_.unmapped.push_back(fmt::format("{} in {}", image, place.substr(0, place.find(' '))));
     return {};

@@ -1,6 +1,7 @@
 #include "operator/cli/deploy/deploy_command.h"
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -47,6 +48,19 @@ bool HasOtherValues(const Json& values, const Json& known) {
   return std::ranges::any_of(values.items(), [&](const auto& one) {
     return HasOtherValues(one.value(), ValueAt(known, {one.key().c_str()}));
   });
+}
+
+// Not a values file: the user's --set image.tag=… would override that.
+// NOLINTNEXTLINE(misc-no-recursion): the YAML reader bounds the depth
+void AddSetFlags(const Json& values, const std::string& path, Words& words) {
+  const auto escaped = [](std::string text, const char* special) {
+    re2::RE2::GlobalReplace(&text, special, R"(\\\0)");
+    return text;
+  };
+  if (values.is_string()) words.push_back(fmt::format("--set-string={}={}", path, escaped(values, R"([\\,{])")));
+  if (!values.is_object()) return;
+  for (const auto& [name, value] : values.items())
+    AddSetFlags(value, (path.empty() ? "" : path + ".") + escaped(name, R"([\\,.=\[])"), words);
 }
 
 // One run of the command. Everything that it refers to must outlive it.
@@ -97,6 +111,9 @@ class Deployer {
       if (arguments_.dry_run) return std::unexpected(Refused("(dry run) it would be " + doing));
       if (arguments_.timeout > Duration::zero() && clock.Mono() - begun >= arguments_.timeout)
         return std::unexpected(Refused("--timeout has passed while " + doing));
+      if (first && due->version.empty() && !due->other_channels.empty())
+        context_.Show(fmt::format("warning: the namespace has other channels, but not this one: {}\n",
+                                  fmt::join(due->other_channels, ", ")));
       if (first) context_.Show(doing + "\n");
       clock.SleepFor(kPollInterval, {});
     }
@@ -178,11 +195,13 @@ class Deployer {
   }
 
   Result<Words> UpgradeCommand(const std::string& name, const DueRelease& due) const {
-    const auto values = helm_.save(due.values), images = helm_.save(due.image_values);
-    if (!values || !images) return Fail((values ? images : values).error());
+    const auto values = helm_.save(due.values);
+    const auto images =
+        values ? manifest::ParseYaml(due.image_values, manifest::YamlScalars::kText) : Fail(values.error());
+    if (!images) return Fail(images.error());
     Words words = HelmCommand({"upgrade", "--install", name, due.chart, "--values=" + *values});
     words.insert(words.end(), arguments_.helm_flags.begin(), arguments_.helm_flags.end());
-    words.push_back("--values=" + *images);
+    AddSetFlags(*images, "", words);
     if (arguments_.dry_run) words.emplace_back("--dry-run=server");
     return words;
   }
@@ -311,6 +330,11 @@ CommandResult Deploy(DeployArguments arguments, CommandContext& context, const U
                                      "--kube-as-group", "--kube-apiserver", "--dry-run"}))
     return Unusable(
         "give -n, --kubeconfig, --context, --as and --dry-run before the --, so that Helm and this command agree");
+  if (HasFlag(arguments.helm_flags, {"--atomic", "--rollback-on-failure", "--cleanup-on-fail"}))
+    return Unusable(
+        "Helm's own rollback deletes new claims, and ignores onFailure: Stop. Remove --atomic, --rollback-on-failure "
+        "and "
+        "--cleanup-on-fail, and use --follow instead");
   const auto api = context.Connect();
   if (!api) return Unusable(api.error());
   return Deployer(arguments, context, helm, **api).Run();

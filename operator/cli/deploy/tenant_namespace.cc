@@ -43,6 +43,8 @@ Result<DueRelease> TenantNamespace::ReadDue(const std::string& airlock, const st
   data.ForEachMember([&](std::string_view key, kube::View /*value*/) {
     if (key.ends_with(suffix) && (airlock.empty() || key == airlock + suffix))
       airlocks.emplace(key.substr(0, key.size() - suffix.size()));
+    else if (key.ends_with(".version"))
+      due.other_channels.emplace_back(key.substr(0, key.rfind('.')));
   });
   if (airlocks.size() > 1)
     return Fail(Error::Invalid(fmt::format("add --airlock with one of: {}", fmt::join(airlocks, ", "))));

@@ -17,7 +17,8 @@ struct DueRelease {
   std::string release, chart, helm_release, values, image_values, state, failed_version;
   int attempt = 0;
   std::vector<std::string> images;
-  std::vector<api::HelmInstall> installs;  // of the whole namespace
+  std::vector<std::string> other_channels;  // "AIRLOCK.CHANNEL"
+  std::vector<api::HelmInstall> installs;   // of the whole namespace
 };
 
 struct HelmWorkload {

@@ -82,7 +82,8 @@ CommandResult ProposeChannel(const ReleaseArguments& arguments, const ReleaseDep
     result.error += "error: no value was found that sets " + Printable(one, kMaxChannelText) + "\n";
   if (!mapping->unmapped.empty())
     result.error +=
-        "Add those images with their `values` by hand, switch them off with --values, or add their digests to "
+        "Switch those images off with --values, write their `values` by hand unless they stand in a list, or add their "
+        "digests to "
         "the region's spec.images.released\n";
   if (mapping->images.empty() && mapping->unmapped.empty())
     return Refused("with these values, the chart uses no image");

@@ -110,7 +110,7 @@ std::string WarnIfUnverified(const api::Release& release) {
 Result<Json> SetOnFailure(const ReleaseArguments& arguments, api::Release& release, const api::Airlock& airlock) {
   const bool stops = arguments.on_failure == "Stop";
   if (arguments.on_failure.empty() || airlock::CurrentTerms(release, airlock).stops_on_failure == stops) return Json();
-  const Json patch = {{"spec", {{"onFailure", arguments.on_failure}}}};
+  Json patch = {{"spec", {{"onFailure", arguments.on_failure}}}};
   if (arguments.dry_run)
     return Fail(Error::Invalid(fmt::format(
         "--on-failure changes the Release, which --dry-run does not: first run kubectl patch releases.rempart.dev {} "

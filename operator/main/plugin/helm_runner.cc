@@ -110,7 +110,7 @@ cli::CommandResult RunDeployCommand(const cli::DeployArguments& arguments, cli::
           if (!made) return made;
           folder = *std::move(made);
         }
-        const std::string file = fmt::format("{}/values-{}.yaml", folder, ++files);
+        std::string file = fmt::format("{}/values-{}.yaml", folder, ++files);
         if (auto written = WriteFile(file, content); !written) return Fail(std::move(written).error());
         return file;
       }};

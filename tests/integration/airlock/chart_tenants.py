@@ -68,10 +68,10 @@ class App:
         airlock["spec"]["signatures"][0]["repositories"] = ["**"]
         self.api.apply(airlock)
 
-    def offer(self, version: str, files: Files | None = None, db_tag: str = "", db_spec: Object | None = None) -> None:
+    def offer(self, version: str, files: Files | None = None, db_tag: str = "", db_spec: Object | None = None, app_version: str = "") -> None:
         """Publishes a version of the layered chart, and creates its Release. The first one also sets up the channel."""
-        archive = package(layered_chart(self.name, db_tag or f"db-{version}", files, db_spec=db_spec), version)
-        self.image("web", version)
+        archive = package(layered_chart(self.name, db_tag or f"db-{version}", files, db_spec=db_spec), version, app_version)
+        self.image("web", app_version or version)
         self.image("db", db_tag or f"db-{version}")
         self.region.push_chart(archive, self.name)
         if not self.channel:

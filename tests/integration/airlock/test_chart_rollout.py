@@ -12,7 +12,7 @@ from lib.api import Object, condition, field
 from lib.charts import Files, package, role_files
 from lib.flux import flux_definition
 from lib.helm import helm3
-from lib.layered_chart import LABELS, WEB_IMAGE, chart_pod, claim, layered_chart, migration, template
+from lib.layered_chart import DB_IMAGE, LABELS, WEB_IMAGE, chart_pod, claim, layered_chart, migration, template
 from lib.process import run
 from lib.wait import wait_until
 from lib.workloads import workload
@@ -74,6 +74,7 @@ def test_failed_upgrade_counts_and_a_typo_does_not(region: Region) -> None:
     has(app.approve("1.1.0"), "StatefulSet/db changes an immutable field, so the upgrade fails\n        /spec/serviceName")
     has(app.deploy("canary", "1.1.0", "--", "--no-such-flag", status=1), "does not count that as a failure")
     has(app.deploy("canary", "--", "-n", "other", status=2), "before the --")
+    has(app.deploy("canary", "--", "--atomic", status=2), "Helm's own rollback deletes new claims")
     assert app.status("1.1.0")["state"] == "RollingOut"
     has(app.deploy("canary", "1.1.0", "--follow", status=1), "counts that as a failure", "has rolled back to 1.0.0")
     app.wait_for("1.1.0", "WentBack", "Helm failed to install the chart")
@@ -101,27 +102,83 @@ def test_failed_first_install_uses_the_failure_budget_with_deploy_and_with_flux(
     app.offer("1.0.0", only_if(".Values.invalid", {"templates/bad.yaml": "apiVersion: v1\nkind: Service\nmetadata: {name: bad}"}))
     app.configure(soak="1h", maxFailures=1)
     app.approve("1.0.0")
-    app.deploy("good", "1.0.0")
+    app.deploy("good", "1.0.0", "--", "--set", "image.tag=latest")  # the release's image wins
     app.deploy("denied", "1.0.0", "--", "--set", "invalid=true", status=1)
     app.wait_for("1.0.0", "RollingOut", "failed within maxFailures: first-denied/")
     digest = app.due("good", "chart").partition("@")[2]
     app.api.create({"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "first"}, "spec": {},
                     "status": {"lastAttemptedRevisionDigest": digest, "history": [{"ociDigest": digest, "status": "failed", "lastDeployed": now()}]}},
                    "first-flux")
-    app.wait_for("1.0.0", "Stopped", "first-flux/helm/first: Helm failed to install the chart (2 namespaces failed")
+    app.wait_for("1.0.0", "Stopped", "first-flux: Helm failed to install the chart (2 namespaces failed")
 
 
-def test_new_workload_of_the_chart_can_fail_its_wave(region: Region) -> None:
-    app = App(region, "worker", "canary")
+@pytest.mark.parametrize("renames", [False, True], ids=["added", "renamed"])
+def test_new_workload_of_the_chart_can_fail_its_wave(region: Region, renames: bool) -> None:
+    app = App(region, "renamed" if renames else "added", "canary")
     app.roll_out("1.0.0", "canary")
     app.configure(soak="1h")
-    app.offer("1.1.0", {"templates/worker.yaml": template(workload("Deployment", "worker", chart_pod(WEB_IMAGE, NO_NODE), labels=LABELS))})
+    files = {"templates/worker.yaml": template(workload("Deployment", "worker", chart_pod(WEB_IMAGE, NO_NODE), labels=LABELS))}
+    if renames:
+        files |= {"templates/web.yaml": "", "charts/db/templates/db.yaml": template(workload("StatefulSet", "data", chart_pod(DB_IMAGE)))}
+    app.offer("1.1.0", files)
     app.approve("1.1.0")
     app.deploy("canary", "1.1.0")
-    for name, tag in (("web", "1.1.0"), ("db", "db-1.1.0")):
-        app.wait_for_pod("canary", app.image(name, tag))
+    app.wait_for_pod("canary", app.image("db", "db-1.1.0"))
+    if not renames:
+        app.wait_for_pod("canary", app.image("web", "1.1.0"))
     app.configure(soak="1h", failAfter="5s")
-    app.wait_for("1.1.0", "GoingBack", "worker-canary/deployment/worker: it has not been ready")
+    app.wait_for("1.1.0", "GoingBack", "canary/deployment/worker: it has not been ready")
+
+
+def test_chart_without_labels_rolls_back_a_change_of_configuration(region: Region, cleanup: ExitStack) -> None:
+    """All three releases have the same images, and a CronJob that only runs by hand."""
+    app = App(region, "plain", "canary")
+    job = {"template": {"spec": chart_pod(WEB_IMAGE, restartPolicy="Never")}}
+    backup = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "backup"},
+              "spec": {"schedule": "0 0 29 2 *", "jobTemplate": {"spec": job}}}
+
+    def offer(version: str) -> None:
+        database = workload("StatefulSet", "db", chart_pod(DB_IMAGE, {"env": [{"name": "CONFIG", "value": version}]}))
+        app.offer(version, {"templates/web.yaml": template(backup), "charts/db/templates/db.yaml": template(database)}, "1", app_version="1.0.0")
+        app.approve(version)
+
+    def database_has(version: str) -> None:
+        app.api.wait_for("Pod", "db-0", namespace="plain-canary", check=lambda one: (
+            field(one, "spec.containers.0.env.0.value") == version and field(one, "status.containerStatuses.0.ready")))
+
+    offer("1.0.0")
+    app.deploy("canary", "1.0.0")
+    app.wait_for("1.0.0", "RollingOut", "the changed image web has never run")
+    region.cluster.kubectl("create", "job", "first", "--from=cronjob/backup", "-n", "plain-canary")
+    app.wait_for("1.0.0", "RolledOut")
+    offer("1.1.0")
+    app.deploy("canary", "1.1.0", "--follow")
+    app.configure(soak="1h")
+    offer("1.2.0")
+    follow = cleanup.enter_context(app.start_deploy("canary", "1.2.0", "--follow"))
+    database_has("1.2.0")
+    app.wait_for_soak("1.2.0")
+    app.crash("canary", app.image("db", "1"))
+    app.configure(soak="1h", failAfter="3s")
+    assert follow.wait() == 1
+    app.configure()
+    database_has("1.1.0")
+
+
+def test_release_that_changes_only_the_values_waits_for_them_and_can_fail(region: Region) -> None:
+    app = App(region, "tuned", "canary")
+    files = only_if(".Values.worker", {"templates/worker.yaml": template(workload("Deployment", "worker", chart_pod(WEB_IMAGE, NO_NODE)))})
+    app.roll_out("1.0.0", "canary", files=files)
+    app.channel["chart"]["values"] = {"worker": True}
+    app.configure()
+    app.release("create", "tuned", "1.0.1", "acme/tuned/web:1.0.0", "acme/tuned/db:db-1.0.0", "--chart=charts/tuned:1.0.0", "--airlock=tuned")
+    has(app.approve("1.0.1"), "Deployment/worker is new")
+    app.wait_for("1.0.1", "RollingOut", "WaitsForOwner")
+    app.deploy("canary", "1.0.1")
+    app.configure(failAfter="3s")
+    app.wait_for("1.0.1", "GoingBack", "deployment/worker: it has not been ready")
+    app.wait_for_due("canary", "1.0.0")
+    assert "worker" not in app.due("canary", "values")
 
 
 def test_rollback_waits_until_a_new_claim_and_crd_are_kept(region: Region, cleanup: ExitStack) -> None:
@@ -209,7 +266,8 @@ def test_review_shows_exactly_the_permissions_that_the_cluster_gains(region: Reg
     app = App(region, "truth", "canary")
     app.as_user = []
     files = ({"templates/account.yaml": template({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "shop"}})} |
-             role_files("Role", "always", "configmaps", "get") | only_if(".Values.everywhere", role_files("ClusterRole", "reader", "secrets", "list")) |
+             role_files("Role", "always", "configmaps", "get") |
+             only_if(".Values.everywhere", role_files("ClusterRole", "reader", "secrets", "list")) |
              only_if('.Capabilities.APIVersions.Has "rempart.dev/v1alpha1/Release"', role_files("Role", "served", "pods", "get")) |
              only_if('.Capabilities.APIVersions.Has "later.example/v1"', role_files("Role", "later", "services", "get")))
     app.offer("1.0.0", files)
@@ -241,12 +299,14 @@ def test_review_shows_exactly_the_permissions_that_the_cluster_gains(region: Reg
     app.wait_for("1.2.0", "RolledOut")
     app.offer("1.3.0", files)
     has(app.release("describe", "truth-1.3.0").output, "approved with other values", "! Role/always")
-    assert reviewed_permissions(app.release("describe", "truth-1.3.0", "--previous-values", work / "off.yaml").output) == {("shop", "list", "secrets")}
+    review = app.release("describe", "truth-1.3.0", "--previous-values", work / "off.yaml").output
+    assert reviewed_permissions(review) == {("shop", "list", "secrets")}
     has(app.deploy("canary", status=2), "has values of its own, which this upgrade would drop")
 
 
 def test_channel_is_proposed_for_each_way_to_name_an_image(work: Path) -> None:
-    images = {"whole": "{{ .Values.wholeImage }}", "sha": "{{ .Values.sha.repository }}:{{ .Values.sha.tag }}{{ with .Values.sha.sha }}@sha256:{{ . }}{{ end }}",
+    images = {"whole": "{{ .Values.wholeImage }}",
+              "sha": "{{ .Values.sha.repository }}:{{ .Values.sha.tag }}{{ with .Values.sha.sha }}@sha256:{{ . }}{{ end }}",
               "flavor": "{{ .Values.flavor.repository }}:{{ .Values.flavor.tag | default (print .Chart.AppVersion `-apache`) }}",
               "labelled": "{{ .Values.labelled.repository }}:{{ .Values.labelled.tag }}", "fixed": "vendor.example/acme/fixed:1"}
     labels = {"labelled": {"version": "{{ .Values.labelled.tag | trunc 63 }}"}}
@@ -262,7 +322,7 @@ def test_channel_is_proposed_for_each_way_to_name_an_image(work: Path) -> None:
         "web": {"image.registry": "{registry}", "image.repository": "{repository}", "image.tag": "{tag}@{digest}"},
         "db": {"db.image.repository": "{registry}/{repository}", "db.image.tag": "{tag}", "db.image.digest": "{digest}"},
         "whole": {"wholeImage": "{registry}/{repository}:{tag}@{digest}"},
-        "sha": {"sha.repository": "{registry}/{repository}", "sha.tag": "{tag}@{digest}"},
+        "sha": {"sha.repository": "{registry}/{repository}", "sha.tag": "{tag}", "sha.sha": "{sha256}"},
         "nextcloud": {"flavor.repository": "{registry}/{repository}", "flavor.tag": "{tag}@{digest}"},
         "labelled": {"labelled.repository": "{registry}/{repository}@sha256", "labelled.tag": "{sha256}"}}
     assert (found["nextcloud"]["repository"], found["nextcloud"]["tagPattern"]) == ("library/nextcloud", r"(\d+(?:\.\d+)*)\-apache")

@@ -138,7 +138,9 @@ def test_review_shows_the_most_dangerous_first_and_needs_each_name(shop: Shop) -
     has(shop.supplier.try_approval("1.1.0", "--accept", ",".join(names)).output, "--accept needs --reason")
     has(shop.supplier.try_approval("1.1.0", "--accept", ",".join([*names, "Role/typo"]), "--reason", "needed").output, "no such change")
     shop.supplier.try_approval("1.1.0", "--accept", ",".join(names), "--reason", "needed", status=0)
-    assert signed_review(shop, "1.1.0") == {"accepted": names, "reason": "needed", "since": shop.running}
+    signed = signed_review(shop, "1.1.0")
+    assert set(signed.pop("apiVersions")) >= {"v1", "rbac.authorization.k8s.io/v1"}
+    assert signed == {"accepted": names, "reason": "needed", "since": shop.running, "kubeVersion": shop.api.call("GET", "/version")["gitVersion"]}
     skip_rest_without_helm4()
 
 
@@ -146,8 +148,9 @@ def test_review_shows_the_most_dangerous_first_and_needs_each_name(shop: Shop) -
     ("1.2.1", "{{ if .Release.IsUpgrade }}\n%s\n{{ end }}", "ClusterRole/hidden"),
     ("1.2.2", '{{ if lookup "v1" "Namespace" "" "" }}\n%s\n{{ end }}', "lookup"),
     ("1.2.3", '{"apiVersion": "v1", "kind": "List", "items": [%s]}', "ClusterRole/hidden"),
-    ("1.2.4", '{{ if .Capabilities.APIVersions.Has "apps/v1/Deployment" }}\n%s\n{{ end }}', "lookup"),
-], ids=["upgrade", "lookup", "list", "capabilities"])
+    ("1.2.4", '{{ if .Capabilities.APIVersions.Has "apps/v1/Deployment" }}\n%s\n{{ end }}', "ClusterRole/hidden"),
+    ("1.2.5", '{{ if .Capabilities.APIVersions.Has "later.example/v1" }}\n%s\n{{ end }}', "lookup"),
+], ids=["upgrade", "lookup", "list", "served-api", "capabilities"])
 def test_hidden_permission_needs_acceptance(shop: Shop, version: str, wrap: str, name: str) -> None:
     shop.supplier.offer(version, shop.chart({path: wrap % text for path, text in role_files("ClusterRole", "hidden", "secrets", "get").items()}))
     has(shop.supplier.try_approval(version).output, f"--accept {name} --reason")

@@ -26,7 +26,9 @@ def find_charts() -> dict[str, list[Version]]:
     for path in Path(FOLDER).glob("*.tgz") if FOLDER else []:
         ((name, version),) = re.findall(r"(.+)-(v?[\d.]+)\.tgz", path.name)
         charts.setdefault(name, []).append((version, path))
-    return {name: sorted(versions, key=lambda one: [int(part) for part in one[0].lstrip("v").split(".")]) for name, versions in sorted(charts.items())}
+    for versions in charts.values():
+        versions.sort(key=lambda one: [int(part) for part in one[0].lstrip("v").split(".")])
+    return dict(sorted(charts.items()))
 
 
 CHARTS = find_charts()

@@ -56,8 +56,10 @@ def test_chart_in_an_index_is_received_with_the_tags_that_its_values_name(chain:
         chain.tag(f"{name}/{repository}", digests[repository], tag)
     login = ("--ca-file", chain.tls[0], "--registry-config", chain.docker_config("supplier"))
     chain.run("supplier", "helm", "push", package(layered_chart(name, "11.4-alpine"), "2.0.0", "7.1.0"), f"oci://{host}/acme", *login)
-    chain.run("supplier", "oras", "manifest", "index", "create", f"{host}/acme/{name}:2.0.0", "2.0.0")
-    index = chain.run("supplier", "crane", "digest", f"{host}/acme/{name}:2.0.0")
+    chain.run("supplier", "crane", "index", "append", "-m", f"{host}/acme/{name}:2.0.0", "-t", f"{host}/acme/{name}:index")
+    index = chain.run("supplier", "crane", "digest", f"{host}/acme/{name}:index")
+    chain.tag(name, index, "2.0.0")
+    assert "manifests" in chain.run("supplier", "crane", "manifest", f"{host}/acme/{name}@{index}")
     chain.cosign("sign", name, index)
 
     def with_chart(spec: Object) -> None:
@@ -70,6 +72,6 @@ def test_chart_in_an_index_is_received_with_the_tags_that_its_values_name(chain:
     assert {one["name"]: one["ref"].partition("@")[2] for one in spec["images"]} == digests
     has(chain.approve(f"{name}-2.0.0"), "StatefulSet/db is new")
     chain.api.wait_for_condition("Release", f"{name}-2.0.0", "Released")
-    assert "manifests" in chain.run("approver", "crane", "manifest", f"{chain.region.host}/{spec['chart']['ref']}")
+    assert spec["chart"]["ref"] == f"acme/{name}@{index}" and chain.region.has_manifest(f"acme/{name}", index)
     has(chain.run("approver", "helm", "show", "chart", f"oci://{chain.region.host}/{spec['chart']['ref']}", *login[:3],
                   chain.docker_config("approver")), "appVersion: 7.1.0")

@@ -92,7 +92,8 @@ def test_older_certificate_names_its_github_repository(chain: SupplyChain, clean
     chain.copy_to(registry.host, name, digest, "2.0.0")
 
     def sign(of: str) -> None:
-        attach(Repository(repository), digest, sigstore.sign(simple_signing(repository, digest), Identity(WORKFLOW, github, github_repository=of), False))
+        who = Identity(WORKFLOW, github, github_repository=of)
+        attach(Repository(repository), digest, sigstore.sign(simple_signing(repository, digest), who, False))
 
     def keyless(spec: Object) -> None:
         identity = {"issuer": github, "subject": WORKFLOW, "sourceRepository": "https://github.com/acme/web"}

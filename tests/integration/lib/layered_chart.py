@@ -18,6 +18,7 @@ def template(*objects: Object) -> str:
 
 def chart_pod(image: str, container: Object | None = None, **fields: object) -> Object:
     spec = pod_spec(image, terminationGracePeriodSeconds=1, **fields)
+    spec["securityContext"]["fsGroup"] = 1000
     spec["containers"][0] |= container or {}
     return spec
 

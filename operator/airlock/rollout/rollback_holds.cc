@@ -117,9 +117,10 @@ struct HoldCase {
     };
     if (one.stops && !one.Withdrawn() && (runs || Any(began))) return RollbackHold{&one, HoldReason::kStopsOnFailure};
     if (!runs) return std::nullopt;
-    // Once Helm is on its way back, the older chart may create claims of its own.
     const bool is_leaving = Any([&](const Follower& member) { return IsOlder(releases, member.given, one); });
-    if (const DeletableData* data = is_leaving ? nullptr : FindNewData())
+    // Once Helm is on its way back, the older chart may create claims of its own.
+    const bool has_begun = Any([&](const Follower& member) { return member.installing || member.came_from == name; });
+    if (const DeletableData* data = is_leaving && has_begun ? nullptr : FindNewData())
       return RollbackHold{&one, HoldReason::kWouldDeleteData, data->name};
     // A retry forgets the stopped rollback, and must not resume it.
     const bool awaits_retry = is_retry && !is_leaving && !started && !one.Withdrawn() && !IsFinal(one.now.state);

@@ -287,6 +287,22 @@ TEST_F(OneWave, NewDataHoldsItsOwnNamespaceUntilItIsKept) {
   EXPECT_EQ(plan.give.at({"a", "db"}), "1.0.0");
 }
 
+TEST_F(OneWave, AnUpgradeThatEndsAfterTheRollbackBeganIsHeldToo) {
+  waves[0].soak = 1h;
+  Follower& web = Add("a", "web");
+  Plan();
+  releases[1].aborted = true;
+  Plan();
+  web.given = plan.give.at(web.key);
+  ASSERT_EQ(web.given, "1.0.0");
+  web.data = {"persistentvolumeclaim/uploads", now};
+  Plan();
+  EXPECT_EQ(plan.give.at(web.key), "2.0.0");
+  web.installing = true;
+  Plan();
+  EXPECT_EQ(plan.give.at(web.key), "1.0.0") << "that claim may be the older chart's";
+}
+
 TEST_F(OneWave, DataOfAnEarlierAttemptHoldsToo) {
   releases[1].attempt = 2;
   releases[1].created = now - 2h;

@@ -193,7 +193,8 @@ source:
   - name: web
     tagPattern: "(a)"
     chart: {repository: acme/charts/web}
-    images: [{name: web, repository: acme/web, tagPattern: "(a)"}]
+    images:
+    - {name: web, repository: acme/web, tagPattern: "(a)", values: {image.name: "{repository}", image.tag: "{digest}"}}
 evidence:
   sbom: {required: true}
   provenance: {builders: [builder], signers: [{name: builder, publicKey: $KEY}]}
@@ -223,6 +224,7 @@ version: 2.4.1
 images: [{name: web, ref: "acme/web@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"}]
 chart: {ref: "acme/chart@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"}
 urgent: {reason: fix}
+rollback: {except: [acme]}
 )yaml";
 
 constexpr const char* kEnvelopeExample = R"yaml(

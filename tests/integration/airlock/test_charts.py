@@ -158,9 +158,9 @@ def test_hidden_permission_needs_acceptance(shop: Shop, version: str, wrap: str,
 
 def test_role_with_a_generated_name_can_be_accepted(shop: Shop) -> None:
     role = role_files("Role", "generated", "pods", "get")["templates/generated.yaml"]
-    shop.supplier.offer("1.2.5", shop.chart({"templates/role.yaml": role.replace("generated", "r-{{ randAlphaNum 9 | lower }}")}))
-    has(shop.supplier.try_approval("1.2.5").output, "--accept Role/RANDOM --reason")
-    shop.supplier.try_approval("1.2.5", "--accept", "Role/RANDOM", "--reason", "a hook", status=0)
+    shop.supplier.offer("1.2.6", shop.chart({"templates/role.yaml": role.replace("generated", "r-{{ randAlphaNum 9 | lower }}")}))
+    has(shop.supplier.try_approval("1.2.6").output, "--accept Role/RANDOM --reason")
+    shop.supplier.try_approval("1.2.6", "--accept", "Role/RANDOM", "--reason", "a hook", status=0)
 
 
 def test_values_switch_a_permission_on(shop: Shop, work: Path) -> None:

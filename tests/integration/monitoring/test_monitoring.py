@@ -39,7 +39,9 @@ def create_releases(api: Api) -> None:
     for number, state in enumerate(RELEASE_STATES):
         spec = {"airlock": "vendor", "channel": "web", "version": f"1.0.{number}", "images": [{"name": "web", "ref": "acme/web@sha256:" + "0" * 64}]}
         uid = api.create({"apiVersion": VERSION, "kind": "Release", "metadata": {"name": f"web-{number}"}, "spec": spec})["metadata"]["uid"]
-        api.patch("Release", f"web-{number}/status", {"status": {"uid": uid, "state": state}})
+        broken = {"type": "RollbackHealthy", "status": "False", "reason": "WouldDeleteData", "message": "a claim",
+                  "lastTransitionTime": "2026-01-01T00:00:00Z"}
+        api.patch("Release", f"web-{number}/status", {"status": {"uid": uid, "state": state, "conditions": [broken] if state == "GoingBack" else []}})
 
 
 def enforce_and_attest(cluster: Cluster) -> None:

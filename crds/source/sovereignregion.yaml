@@ -594,6 +594,50 @@ spec:
                 maxItems: 100
                 x-kubernetes-list-type: set
                 items: {$from: object_name}
+              exceptions:
+                description: >-
+                  Rules that are waived for one workload or namespace, until a date. `kubectl rempart exception add` writes an
+                  entry. See docs/exceptions.md.
+                type: array
+                maxItems: 100
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys: [name]
+                items:
+                  type: object
+                  required: [name, rule, namespace, reason, until]
+                  properties:
+                    name:
+                      description: The exception's name, which the status, the report and alerts show.
+                      type: string
+                      maxLength: 63
+                      pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
+                    rule:
+                      description: >-
+                        The waived rule. Placement, Pod Security, the rules that protect the region itself, and those on
+                        cluster-scoped objects cannot be waived.
+                      type: string
+                      enum: [
+                        RP-301, RP-302, RP-303, RP-304, RP-401, RP-407, RP-408, RP-410, RP-414, RP-501, RP-502, RP-503,
+                        RP-504, RP-505, RP-506, RP-508, RP-509, RP-510, RP-511, RP-512, RP-513, RP-514, RP-515, RP-516,
+                        RP-517, RP-518, RP-519, RP-520, RP-521, RP-522, RP-523, RP-524, RP-525, RP-526, RP-527, RP-528,
+                        RP-530, RP-531, RP-532, RP-533, RP-601, RP-602, RP-605, RP-606, RP-608]
+                    namespace:
+                      description: The namespace that gets the exception.
+                      type: string
+                      maxLength: 63
+                      pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
+                    workload:
+                      description: >-
+                        The name of a workload or another object. Its pods and claims are covered too. A tenant chooses its names,
+                        so an exception trusts the whole namespace. Default: every object in the namespace.
+                      type: string
+                      maxLength: 63
+                      pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
+                    reason: {type: string, minLength: 1, maxLength: 256, description: Why the rule is waived. The status and the report show it.}
+                    until:
+                      description: When the exception ends. Nothing is evicted then, and the entry can stay.
+                      type: string
+                      format: date-time
               helmRevision:
                 description: >-
                   Set by Rempart's chart. An update that lowers it is a `helm rollback`, which may remove allow-lists without
@@ -1273,6 +1317,22 @@ spec:
                       When the last of these nodes was lost. To confirm the loss, copy it to `spec.hosting.onLoss.confirmedUntil`.
                     type: string
                     format: date-time
+              deniedWorkloads:
+                description: >-
+                  The workloads that lack pods because a rule denies them, in Enforce mode. Absent if there are none. See
+                  docs/rules.md#denied-pods.
+                type: object
+                properties:
+                  count: {type: integer, format: int32, description: How many there are.}
+                  first:
+                    description: At most 20 of them, and 3 of a namespace.
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        workload: {type: string, description: "The workload, such as `Deployment acme/web`."}
+                        rule: {type: string, description: The first rule that denies its pods.}
+                        message: {type: string, description: The beginning of the denial.}
               podsOutside:
                 description: How many of the region's pods run on outside nodes. Absent if none does.
                 type: integer
@@ -1354,6 +1414,21 @@ spec:
                     description: The number of violations. `status.violations` lists them by rule.
                     type: integer
                     format: int64
+                  waived:
+                    description: The objects that violate a rule which an exception waives. They do not count as violations.
+                    type: array
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys: [exception]
+                    items:
+                      type: object
+                      required: [exception]
+                      properties:
+                        exception: {type: string, description: The exception's name.}
+                        count: {type: integer, format: int64, description: How many objects need it.}
+                        objects:
+                          description: The first 3 of them, such as `Pod acme/web`.
+                          type: array
+                          items: {type: string, maxLength: 600}
                   lastJudged:
                     description: When the last audit of existing objects ran. Violations by pods are also updated between audits.
                     type: string

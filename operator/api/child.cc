@@ -91,6 +91,33 @@ void ReadCounts(ChildKind kind, kube::View status, Child& child) {
   }
 }
 
+bool HasCondition(kube::View status, std::string_view type) {
+  bool found = false;
+  status["conditions"].ForEachElement(
+      [&](kube::View one) { found = found || (one["type"].Str() == type && one["status"].Str() == "True"); });
+  return found;
+}
+
+bool LacksPods(ChildKind kind, kube::View spec, kube::View status) {
+  switch (kind) {
+    case ChildKind::kDeployment:
+      return HasCondition(status, "ReplicaFailure");
+    case ChildKind::kStatefulSet:
+      return status["replicas"].Int() < spec["replicas"].Int();
+    case ChildKind::kDaemonSet: {
+      const bool rolls = spec["updateStrategy"]["type"].Str() != "OnDelete";
+      return status[rolls ? "updatedNumberScheduled" : "currentNumberScheduled"].Int() <
+             status["desiredNumberScheduled"].Int();
+    }
+    case ChildKind::kJob:
+      return status["active"].Int() == 0 && !spec["suspend"].Bool() && !HasCondition(status, "Complete") &&
+             !HasCondition(status, "Failed");
+    case ChildKind::kCronJob:  // its Jobs lack them
+      break;
+  }
+  return false;
+}
+
 // Whether `selector` is nothing but our label with the workload's name.
 bool IsDefault(kube::View selector, std::string_view name) {
   const kube::View labels = selector["matchLabels"];
@@ -204,6 +231,7 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   child.node_selector_region = KnownText(pod_spec["nodeSelector"][kNodeRegionLabel]);
   child.sets_node_name = !KnownText(pod_spec["nodeName"]).empty();
   child.image_digests = ReadImageDigests(pod_spec);
+  child.lacks_pods = LacksPods(kind, spec, object["status"]);
   const kube::View labels = metadata["labels"];
   if (kind == ChildKind::kStatefulSet) ReadKeyService(labels, pod_spec, child);
   if (kind != ChildKind::kJob && !child.controller_is_workload) child.subscription = ReadSubscription(metadata);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "operator/api/governed.h"
+#include "operator/api/rule_exception.h"
 
 namespace rempart::api {
 namespace {
@@ -51,6 +52,8 @@ Result<GateObject> DecodeGateObject(GateKind kind, kube::View object) {
   gate.digest = DigestOfGoverned(object);
   gate.managed = object["metadata"]["annotations"][kRegionUidAnnotation].exists();
   gate.has_waves = kind == GateKind::kParameters && object["spec"]["restricted"].exists();
+  if (const auto until = ParseTime(object["metadata"]["annotations"][kExceptionsUntilAnnotation].Str()))
+    gate.exceptions_until = *until;
   return gate;
 }
 

@@ -3,9 +3,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "operator/api/names.h"
+#include "src/base/clock.h"
 #include "src/base/result.h"
 #include "src/kube/decode.h"
 #include "src/kube/object.h"
@@ -31,6 +33,7 @@ struct GateObject {
   std::string digest;      // DigestOfGoverned
   bool has_waves = false;  // parameters: spec.restricted is stored, which an outdated CRD prunes
   bool managed = false;    // it has kRegionUidAnnotation, so the operator deletes it with its region
+  std::optional<WallTime> exceptions_until{};  // see kExceptionsUntilAnnotation
 };
 
 // "<region>.<gate>.rempart.dev", of a policy and its binding.

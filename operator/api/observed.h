@@ -189,6 +189,7 @@ struct Child {
   std::shared_ptr<const Subscription> subscription;  // null for none, and for a TenantWorkload's child
   // Null unless it may belong to a Helm release. With it, the status is read too.
   std::shared_ptr<const HelmMarks> helm;
+  bool lacks_pods = false;      // its controller should have created more pods; read of all objects
   bool deletes_claims = false;  // a StatefulSet whose claims are deleted with it
   // Only with a subscription, `helm`, or a sign of us and image digests.
   std::vector<ContainerImage> containers;

@@ -11,6 +11,7 @@
 #include "operator/api/names.h"
 #include "operator/api/pause.h"
 #include "operator/api/region_rules.h"
+#include "operator/api/rule_exception.h"
 #include "src/base/json.h"
 #include "src/base/result.h"
 #include "src/kube/decode.h"
@@ -35,7 +36,8 @@ struct SovereignRegion {
   std::optional<WallTime> confirmed_until;  // an admin has confirmed the losses up to then
   std::optional<Pause> pause;               // also one that has expired, until the operator removes it
   bool taint_outside_nodes = false;
-  RegionRules rules;  // for what tenants apply
+  RegionRules rules;                      // for what tenants apply
+  std::vector<RuleException> exceptions;  // also those that have ended
   // Not empty: the spec cannot be used (unknown enum value, unreadable duration, bad pattern, …): field and fix. Such a
   // region qualifies nothing.
   std::string invalid;

@@ -249,7 +249,7 @@ void Caches::AddTo(Watches& watches) {
   watches.Add(api::kWorkloads, workloads);
   watches.Add(api::kNamespaces, namespaces);
   watches.Add(api::kNodes, nodes);
-  watches.Add(api::kPods, pods);
+  watches.Add(api::kPods, pods, {.prefers_pages = true});
 }
 
 }  // namespace rempart::cache

@@ -19,6 +19,7 @@ namespace rempart::cache {
 namespace {
 
 constexpr int kDenials = 3;  // seconds apart
+constexpr int kLargeObjectsPerPage = 200;
 // After an outage, retries are up to 30 seconds apart. So each further rejection delays the report by that much.
 constexpr int kFailsAfterRejections = 3;
 constexpr Duration kFailsAfter = std::chrono::seconds(30);  // longer than an API server needs to start
@@ -55,6 +56,14 @@ struct Watches::Impl {
     for (const Watched& watched : all)
       if (!watched.settled) names.append(names.empty() ? "" : ", ").append(watched.resource.plural);
     return names;
+  }
+
+  // Returns false if stopped first.
+  bool AwaitOthers(const Watched& watched, const std::stop_token& stopped) {
+    std::unique_lock lock(mutex);
+    return changed.wait(lock, stopped, [&] {
+      return std::ranges::all_of(all, [&](const Watched& one) { return &one == &watched || one.settled; });
+    });
   }
 
   bool IsRejectedLocked(const Watched& watched) const {
@@ -100,6 +109,8 @@ struct Watches::Impl {
     kube::ReflectorOptions options;
     options.field_selector = watched.options.field_selector;
     options.label_selector = watched.options.label_selector;
+    options.prefers_pages = watched.options.prefers_pages;
+    if (options.prefers_pages) options.page_size = kLargeObjectsPerPage;
     if (watched.options.is_add_on) options.missing_retry = std::chrono::minutes(1);
     options.on_missing = [this, &watched](const kube::Resource&) { OnMissing(watched); };
     options.on_found = [this](const kube::Resource& resource) {
@@ -122,6 +133,8 @@ struct Watches::Impl {
   Random& random;
   Metrics& metrics;
   std::function<void()> on_restored, on_failing;
+  const kube::StoreBase* last = nullptr;  // see StartLast
+  std::function<void(const std::stop_token&)> prepare_last;
   std::atomic<bool> logged_missing = false;  // missing CRDs were logged
   std::stop_source stop;
   mutable std::mutex mutex;  // guards `all` as a list; its entries stay where they are
@@ -151,12 +164,20 @@ void Watches::OnRestored(std::function<void()> listener) { impl_->on_restored = 
 
 void Watches::OnFailing(std::function<void()> listener) { impl_->on_failing = std::move(listener); }
 
+void Watches::StartLast(const kube::StoreBase& store, std::function<void(const std::stop_token&)> prepare) {
+  impl_->last = &store;
+  impl_->prepare_last = std::move(prepare);
+}
+
 void Watches::Start() {
   const std::scoped_lock lock(impl_->mutex);
   for (Watched& watched : impl_->all) {
     auto reflector = std::make_shared<kube::Reflector>(impl_->api, impl_->clock, impl_->random, impl_->metrics,
                                                        watched.resource, watched.store, impl_->OptionsFor(watched));
-    impl_->threads.emplace_back([reflector, stop = impl_->stop.get_token()] { reflector->Run(stop); });
+    impl_->threads.emplace_back([reflector, &impl = *impl_, &watched, stop = impl_->stop.get_token()] {
+      if (&watched.store == impl.last && impl.AwaitOthers(watched, stop)) impl.prepare_last(stop);
+      reflector->Run(stop);
+    });
   }
 }
 

@@ -23,6 +23,7 @@ struct WatchOptions {
   bool optional = false;
   std::string label_selector{};
   bool is_add_on = false;  // with `optional`: most clusters lack it, so it is looked for seldom, and without a warning
+  bool prefers_pages = false;  // see kube::ReflectorOptions
 };
 
 // Thread-safe.
@@ -41,6 +42,8 @@ class Watches {
   void OnRestored(std::function<void()> listener);
   // Call it before Start. The callback runs on a reflector's thread when a resource joins those that Failing returns.
   void OnFailing(std::function<void()> listener);
+  // Call it before Start. The store's watch starts when all others have synced, after `prepare` has run on its thread.
+  void StartLast(const kube::StoreBase& store, std::function<void(const std::stop_token&)> prepare);
   void Start();  // once
   void Stop();   // returns when no store is written to any more
 

@@ -115,7 +115,10 @@ Required Context::RequireAudit() const {
     return std::unexpected(Verdict::NotConfigured(
         Say("The audit is off: see --audit-interval.", "L'audit est désactivé : voir --audit-interval.")));
   const auto audited = ParseTime(status.audited_at);
-  if (status.IsAudited() && audited && *audited >= now - kMaxFactAge - kMissedIntervals * status.audit_interval)
+  // What an exception waived at the time of the audit is a violation now.
+  const auto exception_ends = api::FirstEnd(api::ActiveExceptions(region.spec.exceptions, audited.value_or(now)));
+  if (status.IsAudited() && audited && (!exception_ends || *exception_ends > now) &&
+      *audited >= now - kMaxFactAge - kMissedIntervals * status.audit_interval)
     return Evidence(*audited);
   return std::unexpected(Verdict::Unknown(Say("The audit of existing objects is incomplete or outdated.",
                                               "L'audit des objets existants est incomplet ou périmé.")));
@@ -165,7 +168,20 @@ Required Context::RequireRules(std::string_view clause, std::initializer_list<ku
     return std::unexpected(
         Verdict::NotConfigured(Say("The region governs no namespace.", "La région ne gouverne aucun espace de noms.")));
   if (found) return std::unexpected(*found);
-  return Evidence(oldest);
+  Evidence evidence(oldest);
+  evidence.exceptions_ = DescribeExceptions(clause);
+  return evidence;
+}
+
+std::string Context::DescribeExceptions(std::string_view clause) const {
+  std::vector<std::string> all;
+  for (const api::RuleException& one : api::ActiveExceptions(region.spec.exceptions, now))
+    if (Cites(one.rule, clause).value_or(true))
+      all.push_back(fmt::format("{} ({}, {})", one.name, one.rule, one.Scope()));
+  constexpr std::size_t kNamed = 10;
+  return all.empty()
+             ? ""
+             : Say("Exceptions waive rules: {}.", "Des exceptions lèvent des règles : {}.", Examples(all, kNamed));
 }
 
 Verdict Context::NotConfigured(std::string_view clause, std::string message) const {
@@ -173,7 +189,7 @@ Verdict Context::NotConfigured(std::string_view clause, std::string message) con
   return found && found->result() == CheckResult::kViolated ? *found : Verdict::NotConfigured(std::move(message));
 }
 
-Verdict Context::HoldsWhereGoverned(Evidence evidence, std::string message) const {
+Verdict Context::HoldsWhereGoverned(const Evidence& evidence, std::string message) const {
   return Verdict::Holds(evidence, std::move(message))
       .LeaveOut(Say("No rule applies in the exempt namespaces ({}), or in namespaces without a region ({}).",
                     "Aucune règle ne s'applique dans les espaces de noms exemptés ({}), ni dans ceux sans région ({}).",

@@ -48,7 +48,7 @@ class Context {
   // The verdict for a feature that is off. A violation of the clause's other rules takes precedence.
   Verdict NotConfigured(std::string_view clause, std::string message) const;
   // Like Verdict::Holds, and names the namespaces where no rule applies.
-  Verdict HoldsWhereGoverned(Evidence evidence, std::string message) const;
+  Verdict HoldsWhereGoverned(const Evidence& evidence, std::string message) const;
 
   const RegionView& region;
   const RegionStatus& status;
@@ -59,6 +59,7 @@ class Context {
 
  private:
   std::optional<Verdict> FindViolations(std::string_view clause) const;
+  std::string DescribeExceptions(std::string_view clause) const;
 };
 
 // Returns "a, b, c, +4".

@@ -13,6 +13,8 @@ namespace rempart::checks {
 namespace {
 
 constexpr std::size_t kMaxNamed = 20;
+// For the operator to remove an exception from the policies.
+constexpr Duration kExceptionGrace = std::chrono::seconds(30);
 
 std::string DescribeControlPlane(const Context& in) {
   std::vector<std::string> outside;
@@ -63,7 +65,7 @@ Required RequirePlacement(const Context& in) {
       region.pods_on_unknown_nodes)));
 }
 
-Verdict PlacementHolds(const Context& in, Evidence evidence, const std::string& more) {
+Verdict PlacementHolds(const Context& in, const Evidence& evidence, const std::string& more) {
   std::string text = in.Say(
       "No pod of a governed namespace runs outside the region's nodes in {}, and the API server denies any that would.",
       "Aucun pod d'un espace de noms gouverné ne tourne hors des nœuds de la région ({}), et le serveur d'API refuse "
@@ -133,6 +135,12 @@ Verdict PoliciesInPlace(const Context& in) {
   if (in.region.spec.pause) return Verdict::Unknown(in.DescribePause());
   const Required evidence = in.RequireLists({api::kAdmissionPolicies, api::kAdmissionPolicyBindings});
   if (!evidence) return evidence.error();
+  for (const auto& [policy, until] : in.facts.exceptions_until)
+    if (api::RegionOfGateObject(policy) == in.status.name && until < in.now - kExceptionGrace)
+      return Verdict::Violated(in.Say(
+          "An exception ended at {}, but the policy {} still waives its rule. Only the operator removes it.",
+          "Une exception a pris fin le {}, mais la politique {} lève encore sa règle. Seul l'opérateur la retire.",
+          FormatTime(until), policy));
   if (!in.status.current || !tested || tested->reason == "Pending")
     return Verdict::Unknown(in.Say("The self-test has not run yet.", "L'autotest n'a pas encore eu lieu."));
   const auto is_ours = [&](const std::string& name) { return api::RegionOfGateObject(name) == in.status.name; };

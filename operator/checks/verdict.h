@@ -23,13 +23,15 @@ class Evidence {
   friend class Verdict;
   explicit Evidence(WallTime oldest) : oldest_(oldest) {}
   WallTime oldest_;
+  std::string exceptions_;  // a sentence on the exceptions to the rules that it is about; "" for none
 };
 
 class Verdict {
  public:
-  static Verdict Holds(Evidence evidence, std::string message) {
+  static Verdict Holds(const Evidence& evidence, std::string message) {
     Verdict verdict(CheckResult::kHolds, std::move(message));
     verdict.observed_ = evidence.oldest_;
+    if (!evidence.exceptions_.empty()) verdict.LeaveOut(evidence.exceptions_);
     return verdict;
   }
   static Verdict Violated(std::string message) { return {CheckResult::kViolated, std::move(message)}; }

@@ -11,6 +11,7 @@ rempart_library(rempart_cli_nodes operator/cli/nodes rempart_cli_common rempart_
 rempart_library(rempart_cli_status operator/cli/status rempart_cli_manifests rempart_checks CLI11::CLI11)
 rempart_library(rempart_cli_enforce operator/cli/enforce rempart_cli_rules rempart_cli_status rempart_perimeter_audit CLI11::CLI11)
 rempart_library(rempart_cli_emergency operator/cli/emergency rempart_cli_enforce CLI11::CLI11)
+rempart_library(rempart_cli_exception operator/cli/exception rempart_cli_enforce CLI11::CLI11)
 rempart_library(rempart_cli_report operator/cli/report rempart_cli_rules rempart_cli_status CLI11::CLI11)
 rempart_library(rempart_cli_keys operator/cli/keys rempart_cli_common rempart_keys_admin rempart_keys_destruction CLI11::CLI11)
 rempart_library(rempart_cli_verify operator/cli/verify rempart_perimeter_nodes rempart_cli_keys rempart_airlock_release CLI11::CLI11)

@@ -63,22 +63,21 @@ void AddAddressRule(const Targets& targets, Table& table) {
   const Bool by_name = IsIstios("ServiceEntry") && IsEmpty(endpoints) && !selects && !targets.Has(Literal("x"));
   const Bool concerns =
       In(Object()["kind"].AsText(), Literal(std::vector<std::string>{"DNSEndpoint", "ServiceEntry", "WorkloadEntry"}));
-  table.push_back({.id = "RP-520",
-                   .gate = Gate::kAddons,
-                   .subjects = {{{"spec"}}},
-                   .texts = false,
-                   .holds = !concerns || (All(endpoints, stays) && !by_name && (address == "" || targets.Has(address))),
-                   .shown = If(by_name, Join(spec["hosts"].AsList(), ", "),
-                               If(address != "", address,
-                                  Join(MapEach(Filter(endpoints, [&](const Item& one) { return !stays(one); }),
-                                               [&](const Item& one) {
-                                                 return one["address"].AsText() +
-                                                        Join(targets.Without(one["targets"].AsList()), ", ");
-                                               }),
-                                       ", "))),
-                   .wrong = kLeadsAway,
-                   .fix = targets.Fix(),
-                   .clauses = kAddonClauses});
+  const List of_endpoints = MapEach(
+      Filter(endpoints, [&](const Item& one) { return !stays(one); }),
+      [&](const Item& one) { return one["address"].AsText() + Join(targets.Without(one["targets"].AsList()), ", "); });
+  table.push_back(
+      {.id = "RP-520",
+       .gate = Gate::kAddons,
+       .subjects = {{{"spec"}}},
+       .texts = false,
+       .holds = !concerns || (All(endpoints, stays) && !by_name && (address == "" || targets.Has(address))),
+       .shown = If(by_name, Join(spec["hosts"].AsList(), ", "), If(address != "", address, Join(of_endpoints, ", "))),
+       .wrong = kLeadsAway,
+       .fix = targets.Fix(),
+       .clauses = kAddonClauses,
+       .offenders = OnlyIf(by_name, Join(spec["hosts"].AsList(), ", ")) +
+                    OnlyIf(address != "" && !targets.Has(address), address) + of_endpoints});
 }
 
 // Istio's Gateway has no class. It selects proxies by label, in any namespace.
@@ -112,7 +111,8 @@ void AddOtherClustersRule(Table& table) {
        .fix = {"use a Service of this cluster, or ask the region's admins to set spec.network.allowExternalName",
                "utilisez un Service de ce cluster, ou demandez aux administrateurs de la région d'activer "
                "spec.network.allowExternalName"},
-       .clauses = kAddonClauses});
+       .clauses = kAddonClauses,
+       .same_use = Same(Object()["spec"], OldObject()["spec"])});
 }
 
 // external-dns annotations can point a name elsewhere than the object's own addresses. Cilium's annotations add pods of

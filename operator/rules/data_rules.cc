@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "operator/api/secret_provider.h"
+#include "operator/rules/old_violations.h"
 #include "operator/rules/table.h"
 
 namespace rempart::rules {
@@ -126,7 +127,8 @@ void AddTopologyRules(const api::SovereignRegion& region, const RuleContext& con
        .wrong = {"allows the volume to be outside the region", "permet au volume de se trouver hors de la région"},
        .fix = {"use the operator In, with regions and zones that spec.hosting allows",
                "utilisez l'opérateur In, avec des régions et des zones autorisées par spec.hosting"},
-       .clauses = kLocation});
+       .clauses = kLocation,
+       .same_use = KeepsInSpec({"claimRef"})});
 }
 
 // What a pod mounts without a claim. What is on the node, or comes from the API server, is in the region; all else is
@@ -294,7 +296,8 @@ void AddStorageRules(const api::SovereignRegion& region, const RuleContext& cont
                      .shown = If(it == "", KindOfVolume(Object()["spec"]), it),
                      .wrong = wrong,
                      .fix = fix,
-                     .clauses = kLocation});
+                     .clauses = kLocation,
+                     .same_use = KeepsInSpec({"claimRef"})});
   }
   // Of a volume and a claim that name each other Kubernetes compares no classes, nor where the volume alone names the
   // claim. One that was there before may still be resized.
@@ -332,7 +335,8 @@ void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context,
                    .wrong = {"is not an allowed secret store, and could read secrets from outside the region",
                              "n'est pas un coffre de secrets autorisé, et pourrait lire des secrets hors de la région"},
                    .fix = fix,
-                   .clauses = kKeys});
+                   .clauses = kKeys,
+                   .same_use = KeepsInSpec({"provider"})});
   table.push_back({.id = "RP-602",
                    .gate = Gate::kStores,
                    .subjects = {{{"spec", "secretStoreRef", "name"}},
@@ -365,7 +369,8 @@ void AddKeyRules(const api::SovereignRegion& region, const RuleContext& context,
                    .shown = Quoted(It()["name"].AsText()),
                    .wrong = {"could push secrets out of the region", "pourrait envoyer des secrets hors de la région"},
                    .fix = fix,
-                   .clauses = kKeys});
+                   .clauses = kKeys,
+                   .same_use = KeepsInSpec({"selector", "data", "template"})});
   if (region.rules.storage && !region.rules.storage->classes.empty()) {
     const List names = KeysOf(It().AsMap());
     const auto asks = [&](const Item& name) {

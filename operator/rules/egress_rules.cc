@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "operator/rules/cluster_dns.h"
+#include "operator/rules/old_violations.h"
 #include "operator/rules/table.h"
 #include "src/base/json.h"
 
@@ -70,6 +71,16 @@ Bool StaysInside(const Item& peer, const api::SovereignRegion& region, const Rul
   return (block.Present() && RangeWithin(block["cidr"].AsText(), OpenRanges(region))) ||
          (!block.Present() && namespaces.Present() && AreInside(namespaces, pods, region, context)) ||
          (!block.Present() && !namespaces.Present() && pods.Present());
+}
+
+// Whether an update leaves alone which pods a policy selects, and whether its egress rules count.
+Bool KeepsItsPods() {
+  return KeepsInSpec({"podSelector", "endpointSelector", "nodeSelector", "namespaceSelector", "selector",
+                      "serviceAccountSelector", "appliedTo", "subject", "policyTypes", "types"});
+}
+
+Bool IsElementOf(const Item& list, const Item& element) {
+  return Any(list.AsList(), [&](const Item& one) { return Same(one, element); });
 }
 
 // --- Cluster-wide policies
@@ -202,7 +213,8 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                "utilisez une NetworkPolicy Kubernetes dont `to` ne sélectionne que des pods de l'espace de noms, les "
                "espaces de noms de la région par son étiquette, kube-dns, ou des adresses d'une plage sans ports de "
                "spec.network.egress"},
-       .clauses = kEgressClauses});
+       .clauses = kEgressClauses,
+       .same_use = KeepsItsPods()});
   // Calico's selectors match network sets as well as pods. A set could thus count as a pod of the namespace, to which
   // the operator's own policy allows egress.
   const Text it = It().AsText();
@@ -220,15 +232,26 @@ void AddEgressRules(const api::SovereignRegion& region, const RuleContext& conte
                "utilisez des adresses d'une plage sans ports de spec.network.egress"},
        .clauses = kEgressClauses});
   // Cluster-wide policies override a NetworkPolicy, or add to it. `specs` is Cilium's.
-  const auto opens_no_more = [&](const Item& spec) {
-    return All(spec["egress"].AsList(), [&](const Item& rule) { return OpensNoMore(rule, region, context); }) ||
+  // The subject is only the policy's name, so this rule finds its old violations itself.
+  const auto opens_no_more = [&](const Item& spec, const std::function<Bool(const Item&)>& is_old) {
+    return All(spec["egress"].AsList(),
+               [&](const Item& rule) {
+                 return OpensNoMore(rule, region, context) ||
+                        (Request()["operation"].AsText() == "UPDATE" && is_old(rule));
+               }) ||
            IsForOthers(spec, region);
   };
+  const Bool of_spec = opens_no_more(Object()["spec"], [](const Item& rule) {
+    return KeepsItsPods() && IsElementOf(OldObject()["spec"]["egress"], rule);
+  });
+  const Bool of_specs = All(Object()["specs"].AsList(), [&](const Item& spec) {
+    return opens_no_more(spec, [&](const Item&) { return IsElementOf(OldObject()["specs"], spec); });
+  });
   table.push_back(
       {.id = "RP-529",
        .gate = Gate::kClusterPolicies,
        .subjects = {{{"metadata", "name"}}},
-       .holds = opens_no_more(Object()["spec"]) && All(Object()["specs"].AsList(), opens_no_more),
+       .holds = of_spec && of_specs,
        .shown = It().AsText(),
        .wrong = {"allows the region's pods more egress than the region declares",
                  "autorise aux pods de la région plus de trafic sortant qu'elle n'en déclare"},

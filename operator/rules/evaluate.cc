@@ -458,6 +458,12 @@ Value Evaluator::Of(const Node& node) {
     case Op::kSum:
     case Op::kAtMost:
       return Arithmetic(node);
+    case Op::kSize: {
+      const auto list = ElementsOf(Child(node, 0));
+      return list ? Value(std::int64_t{std::ssize(*list)}) : Value(Failed{});
+    }
+    case Op::kLiteralMap:
+      break;
   }
   return Failed{};
 }

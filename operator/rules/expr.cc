@@ -129,6 +129,7 @@ Number Integer(std::int64_t value) {
   made.node = std::make_shared<const Node>(Node{.op = Op::kLiteralNumber, .number = value});
   return made;
 }
+Number Size(const List& list) { return Make<Number>(Op::kSize, {list.node}); }
 Number ParseNumber(const Text& digits) { return Make<Number>(Op::kParseNumber, {digits.node}); }
 Number UnixSeconds(const Text& rfc3339) { return Make<Number>(Op::kUnixSeconds, {rfc3339.node}); }
 Number operator+(const Number& a, const Number& b) { return Make<Number>(Op::kSum, {a.node, b.node}); }

@@ -65,6 +65,8 @@ enum class Op : std::uint8_t {
   kUnixSeconds,    // of the RFC 3339 time in text of[0]
   kSum,            // of[0] + of[1]; an overflow is an error
   kAtMost,         // of[0] <= of[1]
+  kSize,           // of the list of[0]
+  kLiteralMap,     // `text` is its CEL, so only the API server can evaluate it.
 };
 
 struct Node;
@@ -142,6 +144,7 @@ Text If(const Bool& condition, const Text& then, const Text& otherwise);
 Item Untyped(const Item& item);
 
 Number Integer(std::int64_t value);
+Number Size(const List& list);
 Number ParseNumber(const Text& digits);
 Number UnixSeconds(const Text& rfc3339);
 Number operator+(const Number& a, const Number& b);

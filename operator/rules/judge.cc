@@ -5,7 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/rules/evaluate.h"
+#include "operator/rules/exceptions.h"
 #include "operator/rules/message.h"
+#include "operator/rules/old_violations.h"
 #include "src/base/text.h"
 
 namespace rempart::rules {
@@ -87,7 +89,7 @@ class Judging {
     for (Found& one : found) {
       const bool readable = !one.value.Bad();
       bindings_.Set("it", std::move(one.value));
-      if (readable && Evaluate(rule.holds, bindings_).IsTrue()) continue;
+      if (readable && (Evaluate(rule.holds, bindings_).IsTrue() || IsOld(rule) || IsWaived(rule))) continue;
       const Value shown = rule.shown.node ? Evaluate(rule.shown, bindings_) : Value(std::string());
       const auto* text = shown.As<std::string>();
       violations.push_back(
@@ -96,6 +98,20 @@ class Judging {
   }
 
  private:
+  bool IsOld(const Rule& rule) {
+    return judged_.old_object != nullptr && Evaluate(IsOldViolation(rule), bindings_).IsTrue();
+  }
+
+  // Of several exceptions, the one that lasts longest is used: the end of the others changes nothing.
+  bool IsWaived(const Rule& rule) {
+    const api::RuleException* used = nullptr;
+    for (const api::RuleException& one : rule.exceptions)
+      if ((used == nullptr || one.until > used->until) && Evaluate(IsExcepted(rule, {&one, 1}), bindings_).IsTrue())
+        used = &one;
+    if (used != nullptr && judged_.used_exceptions != nullptr) judged_.used_exceptions->insert(used->name);
+    return used != nullptr;
+  }
+
   const api::RegionRules::Language language_;
   const Case& judged_;
   Bindings bindings_;

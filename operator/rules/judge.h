@@ -3,6 +3,7 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,10 +30,12 @@ struct Case {
   const Json* object = nullptr;
   const Json* old_object = nullptr;
   const Json* request = nullptr;  // of admission.k8s.io: {operation, subResource, name, userInfo: {username, groups}}
+  std::set<std::string>* used_exceptions = nullptr;  // gets the names of those that waive a violation
 };
 
 // All violations, in the order of the rules, one for each value that a rule is against. `parameters`: see ParametersOf.
-// What cannot be read (a text where a list must be) is a violation of the rule that reads it.
+// What cannot be read (a text where a list must be) is a violation of the rule that reads it. A violation
+// that an exception waives, or that an update does not add, is none.
 std::vector<Violation> Judge(const std::vector<Rule>& rules, api::RegionRules::Language language,
                              const Json& parameters, const Case& judged);
 

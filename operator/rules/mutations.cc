@@ -162,6 +162,22 @@ std::optional<Policy> NamespaceMutationOf(const api::SovereignRegion& region, co
                   expression, {{"matchResources", {{"objectSelector", NamespaceSelectorOf(region, context)}}}});
 }
 
+// The API server adds a spread constraint's matchLabelKeys to its labelSelector, and rejects a key that is there twice
+// (pkg/registry/core/pod/strategy.go). In a saved pod the selector has them already.
+Policy SavedPodMutationOf(const api::SovereignRegion& region) {
+  const std::string expression =
+      "object.spec.?topologySpreadConstraints.orValue([]).transformList(i, one, "
+      "has(one.matchLabelKeys) && one.matchLabelKeys.all(key, "
+      "one.?labelSelector.?matchExpressions.orValue([]).exists(merged, merged.key == key)), "
+      "JSONPatch{op: \"remove\", path: \"/spec/topologySpreadConstraints/\" + string(i) + \"/matchLabelKeys\"})";
+  // A pod gets its node's zone as a label when it is bound. So new pods do not match, and pay nothing for this policy.
+  const auto has = [](std::string_view label) { return Json{{"key", label}, {"operator", "Exists"}}; };
+  const Json selector = {{"matchLabels", {{api::kRegionLabel, region.meta.key.name}}},
+                         {"matchExpressions", Json::array({has(api::kWorkloadLabel), has(api::kTopologyZone)})}};
+  return Mutation(region, api::GateObjectName(region.meta.key.name, "savedpods"), "pods", {"CREATE"}, expression,
+                  {{"matchResources", {{"objectSelector", selector}}}});
+}
+
 std::vector<Policy> MutationsOf(const api::SovereignRegion& region, const PolicyContext& context) {
   std::vector<Policy> mutations;
   if (auto mutation = MutationOf(region, context)) mutations.push_back(*std::move(mutation));
@@ -169,6 +185,7 @@ std::vector<Policy> MutationsOf(const api::SovereignRegion& region, const Policy
   if (auto mutation = NodeMutationOf(region, context)) mutations.push_back(*std::move(mutation));
   if (auto mutation = RegistrationMutationOf(region)) mutations.push_back(*std::move(mutation));
   if (auto mutation = NamespaceMutationOf(region, context)) mutations.push_back(*std::move(mutation));
+  mutations.push_back(SavedPodMutationOf(region));
   return mutations;
 }
 

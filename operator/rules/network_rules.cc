@@ -43,6 +43,12 @@ Text KindOf(const Item& reference, std::string_view group) {
   return If(name == "", Literal(""), name + Literal(" ")) + reference["kind"].AsText();
 }
 
+// Tells the objects of references apart, for Rule::offenders.
+Text IdentityOf(const Item& reference, std::string_view group) {
+  return KindOf(reference, group) + Literal(" ") + reference["namespace"].AsText() + Literal("/") +
+         reference["name"].AsText();
+}
+
 Sentence HowToChooseBalancer(std::vector<std::string> classes) {
   const bool has_default = std::erase(classes, "") > 0;
   Sentence remove = {"remove spec.loadBalancerClass to get the provider's default load balancer",
@@ -107,7 +113,8 @@ void AddNetworkRules(const api::SovereignRegion& region, Table& table) {
        .shown = Quoted(balancer),
        .wrong = {"is not an allowed load balancer class", "n'est pas une classe de répartiteur de charge autorisée"},
        .fix = HowToChooseBalancer(network.load_balancer_classes),
-       .clauses = kClauses});
+       .clauses = kClauses,
+       .offenders = ListOf({It()["type"].AsText() + Literal(" ") + balancer})});
   if (!network.load_balancer_classes.empty()) {  // without one there is no Service that could have such annotations
     const auto asks = Asks(kBalancerAnnotation, network.load_balancer_annotations);
     const List keys = KeysOf(It().AsMap());
@@ -119,7 +126,8 @@ void AddNetworkRules(const api::SovereignRegion& region, Table& table) {
                      .shown = Join(Filter(keys, asks), ", "),
                      .wrong = kAsksBalancer,
                      .fix = kNameAnnotation,
-                     .clauses = kClauses});
+                     .clauses = kClauses,
+                     .offenders = EntriesWhere(It(), asks)});
   }
   if (network.ranges.empty()) return;
   const List ranges = Literal(network.ranges);
@@ -139,34 +147,35 @@ void AddNetworkRules(const api::SovereignRegion& region, Table& table) {
                      .fix = inside,
                      .clauses = kClauses});
   }
+  const List of_endpoint =
+      Filter(It()["addresses"].AsList(), [&](const Item& address) { return !InRange(address.AsText(), ranges); });
   table.push_back(
       {.id = "RP-505",
        .gate = Gate::kEndpoints,
        .subjects = {{.path = {"endpoints", "*"}, .nullable = true}},  // a Service without a pod has none
        .texts = false,
        .holds = All(It()["addresses"].AsList(), [&](const Item& address) { return in_range(address.AsText()); }),
-       .shown = Join(
-           Filter(It()["addresses"].AsList(), [&](const Item& address) { return !InRange(address.AsText(), ranges); }),
-           ", "),
+       .shown = Join(of_endpoint, ", "),
        .wrong = outside,
        .fix = inside,
-       .clauses = kClauses});
+       .clauses = kClauses,
+       .offenders = of_endpoint});
   const auto all_in_range = [&](std::string_view list) {
     return All(It()[list].AsList(), [&](const Item& address) { return in_range(address["ip"].AsText()); });
   };
-  table.push_back(
-      {.id = "RP-506",
-       .gate = Gate::kEndpoints,
-       .subjects = {{{"subsets", "*"}}},
-       .texts = false,
-       .holds = all_in_range("addresses") && all_in_range("notReadyAddresses"),
-       .shown = Join(MapEach(Filter(It()["addresses"].AsList() + It()["notReadyAddresses"].AsList(),
-                                    [&](const Item& address) { return !InRange(address["ip"].AsText(), ranges); }),
-                             [](const Item& address) { return address["ip"].AsText(); }),
-                     ", "),
-       .wrong = outside,
-       .fix = inside,
-       .clauses = kClauses});
+  const List of_subset = MapEach(Filter(It()["addresses"].AsList() + It()["notReadyAddresses"].AsList(),
+                                        [&](const Item& address) { return !InRange(address["ip"].AsText(), ranges); }),
+                                 [](const Item& address) { return address["ip"].AsText(); });
+  table.push_back({.id = "RP-506",
+                   .gate = Gate::kEndpoints,
+                   .subjects = {{{"subsets", "*"}}},
+                   .texts = false,
+                   .holds = all_in_range("addresses") && all_in_range("notReadyAddresses"),
+                   .shown = Join(of_subset, ", "),
+                   .wrong = outside,
+                   .fix = inside,
+                   .clauses = kClauses,
+                   .offenders = of_subset});
 }
 
 namespace {
@@ -205,7 +214,8 @@ void AddIngressRules(const api::RegionRules::Network& network, Table& table) {
        .fix =
            {"remove it, or ask the region's admins to add it to spec.network.ingressAnnotations",
             "retirez-la, ou demandez aux administrateurs de la région de l'ajouter à spec.network.ingressAnnotations"},
-       .clauses = kClauses});
+       .clauses = kClauses,
+       .offenders = EntriesWhere(It(), asks)});
   // A backend by itself, or a rule with paths, each of which has one.
   const auto is_resource = [](const Item& backend) { return backend["resource"].Present(); };
   const auto of_path = [&](const Item& path) { return is_resource(path["backend"]); };
@@ -222,7 +232,10 @@ void AddIngressRules(const api::RegionRules::Network& network, Table& table) {
                         ", ")),
        .wrong = kNoService,
        .fix = {"use a Service in backend.service", "indiquez un Service dans backend.service"},
-       .clauses = kClauses});
+       .clauses = kClauses,
+       .offenders = OnlyIf(is_resource(It()), IdentityOf(It()["resource"], "apiGroup")) +
+                    MapEach(Filter(paths, of_path),
+                            [](const Item& path) { return IdentityOf(path["backend"]["resource"], "apiGroup"); })});
 }
 
 void AddGatewayRules(const api::RegionRules::Network& network, Table& table) {
@@ -250,7 +263,9 @@ void AddGatewayRules(const api::RegionRules::Network& network, Table& table) {
                  "sélectionne un proxy ou des adresses que la région n'a pas déclarés"},
        .fix = {"remove spec.infrastructure.parametersRef and spec.addresses: the gateway class sets them",
                "retirez spec.infrastructure.parametersRef et spec.addresses : la classe de passerelle les fixe"},
-       .clauses = kClauses});
+       .clauses = kClauses,
+       .offenders = OnlyIf(has_parameters, IdentityOf(It()["infrastructure"]["parametersRef"], "group")) +
+                    MapEach(It()["addresses"].AsList(), [](const Item& one) { return one["value"].AsText(); })});
   // Some controllers take the Gateway's own annotations along to what they make of it.
   const auto asks = Asks(kBalancerAnnotation, network.load_balancer_annotations);
   const List keys = KeysOf(It()["annotations"].AsMap());
@@ -262,7 +277,8 @@ void AddGatewayRules(const api::RegionRules::Network& network, Table& table) {
                    .shown = Join(Filter(keys, asks), ", "),
                    .wrong = kAsksBalancer,
                    .fix = kNameAnnotation,
-                   .clauses = kClauses});
+                   .clauses = kClauses,
+                   .offenders = EntriesWhere(It()["annotations"], asks)});
 }
 
 // What a route's rule sends to, and what its filters, and those of each of these, send copies and questions to.
@@ -281,20 +297,25 @@ void AddRouteRule(Table& table) {
   const auto kinds = [](const List& of) {
     return Join(MapEach(of, [](const Item& one) { return KindOf(one, "group"); }), ", ");
   };
+  const auto is_allowed = [&](const Item& one) { return is_service(one) && All(named_by_filters(one), is_service); };
+  const auto identity = [](const Item& one) { return IdentityOf(one, "group"); };
+  const List offenders = MapEach(
+      Filter(backends, [&](const Item& one) { return !is_allowed(one); }),
+      [&](const Item& one) { return identity(one) + Join(MapEach(others(named_by_filters(one)), identity), ","); });
   table.push_back(
       {.id = "RP-516",
        .gate = Gate::kRoutes,
        .subjects = {{{"spec", "rules", "*"}}},
        .texts = false,
-       .holds =
-           All(backends, [&](const Item& one) { return is_service(one) && All(named_by_filters(one), is_service); }),
+       .holds = All(backends, is_allowed),
        .shown = If(IsEmpty(others(backends)),
                    Join(MapEach(backends, [&](const Item& one) { return kinds(others(named_by_filters(one))); }), ""),
                    kinds(others(backends))),
        .wrong = kNoService,
        .fix = {"use only Services in backendRefs, and in the backendRef of filters",
                "n'utilisez que des Services dans backendRefs et dans le backendRef des filtres"},
-       .clauses = kClauses});
+       .clauses = kClauses,
+       .offenders = offenders});
 }
 
 }  // namespace

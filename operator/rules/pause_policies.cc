@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/gate_object.h"
+#include "operator/rules/old_violations.h"
 #include "operator/rules/policy_parts.h"
 
 namespace rempart::rules {
@@ -47,7 +48,8 @@ std::vector<Policy> PausePoliciesOf(api::SovereignRegion region, const PolicyCon
   std::vector<Policy> policies;
   if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce) return policies;
   region.rules.pod_security = PausedPodSecurity(region.rules.pod_security);
-  const std::vector<Rule> all = RulesOf(region, context.rules);
+  std::vector<Rule> all = RulesOf(region, context.rules);
+  for (Rule& rule : all) rule.holds = rule.holds || IsOldViolation(rule);
   const Json parameters = ParametersOf(region, nodes);
   for (const Gate gate : {Gate::kPods, Gate::kBindings, Gate::kNamespace}) {
     std::vector<const Rule*> kept;

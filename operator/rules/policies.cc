@@ -9,6 +9,7 @@
 #include "operator/api/gate_object.h"
 #include "operator/api/identity.h"
 #include "operator/api/node_marks.h"
+#include "operator/rules/old_violations.h"
 #include "operator/rules/policy_parts.h"
 #include "operator/rules/table.h"
 
@@ -34,12 +35,10 @@ Policy TokenExpiryPolicyOf(const Rule& rule, const api::SovereignRegion& region,
 // do not fit into the policy, it fails open instead, and the audit reports what got in.
 Policy VolumePolicyOf(const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
                       const PolicyContext& context) {
-  Json parameters = {{"spec", Json::object()}};
-  if (context.governed) {
-    Json& namespaces = parameters["spec"]["namespaces"] = Json::object();
-    for (const std::string& name : *context.governed) namespaces[name] = true;
-  }
-  Policy policy = InlinedPolicyOf(RequestsOf(Gate::kVolumes), rules, region, context, parameters);
+  const GateRequests& requests = RequestsOf(Gate::kVolumes);
+  Policy policy = context.governed ? InlinedPolicyOf(requests, rules, region, context,
+                                                     ParametersOf(region, {}, {}, *context.governed))
+                                   : PolicyOf(requests, rules, region, context);
   if (policy.policy["spec"].contains("paramKind")) policy.policy["spec"]["failurePolicy"] = "Ignore";
   return policy;
 }
@@ -87,8 +86,9 @@ std::vector<Policy> PoliciesOf(const api::SovereignRegion& region, const PolicyC
   return PoliciesOf(RulesOf(region, context.rules), region, context);
 }
 
-std::vector<Policy> PoliciesOf(const std::vector<Rule>& rules, const api::SovereignRegion& region,
+std::vector<Policy> PoliciesOf(std::vector<Rule> rules, const api::SovereignRegion& region,
                                const PolicyContext& context) {
+  for (Rule& rule : rules) rule.holds = rule.holds || IsOldViolation(rule);
   std::vector<Policy> policies;
   for (int k = 0; k < kGates; ++k) {
     std::vector<const Rule*> here;

@@ -2,6 +2,7 @@
 // the parameters that they look things up in. Pure; any thread.
 #pragma once
 
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -30,6 +31,8 @@ struct PolicyContext {
   RuleContext rules;
   std::string own_namespace;
   std::optional<std::vector<std::string>> governed{};  // the region's namespaces, if known
+  // The region's PerimeterParameters, if known. A policy then has their values in it where they fit, and needs none.
+  std::shared_ptr<const Json> parameters{};
 
   // For the operator that the server knows by this name; a service account tells the namespace, any other user none.
   static PolicyContext Of(const std::string& operator_user);
@@ -41,7 +44,7 @@ Json NamespaceSelectorOf(const api::SovereignRegion& region, const PolicyContext
 // In the order of the gates; a gate without rules has no policy.
 std::vector<Policy> PoliciesOf(const api::SovereignRegion& region, const PolicyContext& context);
 // The same of some of the rules: what the gate would be without one.
-std::vector<Policy> PoliciesOf(const std::vector<Rule>& rules, const api::SovereignRegion& region,
+std::vector<Policy> PoliciesOf(std::vector<Rule> rules, const api::SovereignRegion& region,
                                const PolicyContext& context);
 
 // Returns the name of the policy for RP-710 in all namespaces. The region does not own it, because it must stay while
@@ -88,6 +91,8 @@ std::optional<Policy> NodeMutationOf(const api::SovereignRegion& region, const P
 // What gives a namespace that is made in a region that enforces the region's level of Pod Security, where it has none,
 // and the record that it is the operator's, who takes it off one day: pods are held to it also where no operator runs.
 std::optional<Policy> NamespaceMutationOf(const api::SovereignRegion& region, const PolicyContext& context);
+// Lets a saved copy of a TenantWorkload's pod be created again, as Velero does to restore its volumes. In every mode.
+Policy SavedPodMutationOf(const api::SovereignRegion& region);
 std::vector<Policy> MutationsOf(const api::SovereignRegion& region, const PolicyContext& context);
 
 // What changes often, for lookups by key: spec {nodes: {<name>: true}, registries: {<host>: true}, released: {<digest>:

@@ -1,11 +1,13 @@
 #include "operator/rules/policy_parts.h"
 
 #include <algorithm>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 
 #include "operator/api/gate_object.h"
 #include "operator/rules/cel.h"
+#include "operator/rules/exceptions.h"
 #include "operator/rules/inline_parameters.h"
 #include "operator/rules/validations.h"
 
@@ -58,6 +60,26 @@ Json Actions(api::RegionRules::Enforcement enforcement) {
   return Json::array({"Deny", "Audit"});
 }
 
+Json ValidationsOfAll(const std::vector<Rule>& rules, const Bool& free, const api::SovereignRegion& region) {
+  std::vector<const Rule*> pointers;
+  pointers.reserve(rules.size());
+  for (const Rule& rule : rules) pointers.push_back(&rule);
+  return ValidationsOf(pointers, free, region);
+}
+
+// Returns nullopt if the values do not fit: then the rules would no longer share one match condition. A policy that
+// needs parameters for one rule gains nothing by values in the others.
+std::optional<Json> InlinedValidationsOf(std::vector<Rule> rules, const Bool& free, const api::SovereignRegion& region,
+                                         const Json& parameters) {
+  for (Rule& rule : rules) {
+    const auto holds = InlineParameters(rule.holds, parameters, AbsentParameter::kIsEmpty);
+    if (!holds) return std::nullopt;
+    rule.holds = *holds;
+  }
+  Json validations = ValidationsOfAll(rules, free, region);
+  return validations.contains("matchConditions") ? std::optional(std::move(validations)) : std::nullopt;
+}
+
 }  // namespace
 
 Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& region) {
@@ -78,7 +100,13 @@ Json RegionObjectWithSpec(const kube::Resource& resource, const std::string& nam
 Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
                 const PolicyContext& context) {
   const std::string name = api::GateObjectName(region.meta.key.name, requests.name);
-  const bool with_parameters = std::ranges::any_of(rules, [](const Rule* rule) { return Uses(rule->holds, "params"); });
+  std::vector<Rule> waived;
+  std::vector<api::RuleException> exceptions;
+  for (const Rule* rule : rules) {
+    waived.emplace_back(*rule).holds = rule->holds || IsExcepted(*rule, rule->exceptions);
+    exceptions.insert(exceptions.end(), rule->exceptions.begin(), rule->exceptions.end());
+  }
+  const bool has_lookups = std::ranges::any_of(rules, [](const Rule* rule) { return Uses(rule->holds, "params"); });
 
   // A cluster that is only looked at, or warned, must not come to harm by the gate: what is amiss with the policy
   // itself (parameters that are missing, their definition gone) would otherwise be refused in every mode.
@@ -90,10 +118,14 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
   // ValidationsOf limits the length of a message by the region's mode.
   std::optional<api::SovereignRegion> in_own_mode;
   if (requests.mode == GateRequests::Mode::kOfIdentity) in_own_mode.emplace(region).rules.enforcement = mode;
-  spec.update(ValidationsOf(rules, requests.free, in_own_mode ? *in_own_mode : region));
+  const api::SovereignRegion& in_mode = in_own_mode ? *in_own_mode : region;
+  const auto inlined = has_lookups && context.parameters
+                           ? InlinedValidationsOf(waived, requests.free, in_mode, *context.parameters)
+                           : std::nullopt;
+  spec.update(inlined ? *inlined : ValidationsOfAll(waived, requests.free, in_mode));
   Json binding = {{"policyName", name}, {"validationActions", Actions(mode)}};
   if (Json match = MatchResources(requests, region, context); !match.is_null()) binding["matchResources"] = match;
-  if (with_parameters) {
+  if (has_lookups && !inlined) {
     // If it cannot find the parameters' kind, as after its restart, the API server denies all that the policy matches,
     // before it reads the binding (k8s.io/apiserver, plugin/policy/validating/dispatcher.go).
     if (binding.contains("matchResources")) spec["matchConstraints"].update(binding["matchResources"]);
@@ -101,7 +133,10 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
                          {"kind", api::kPerimeterParameters.kind}};
     binding["paramRef"] = {{"name", region.meta.key.name}, {"parameterNotFoundAction", enforces ? "Deny" : "Allow"}};
   }
-  return PolicyWithBinding(name, region, std::move(spec), std::move(binding));
+  Policy policy = PolicyWithBinding(name, region, std::move(spec), std::move(binding));
+  if (const auto end = api::FirstEnd(exceptions))
+    policy.policy["metadata"]["annotations"][std::string(api::kExceptionsUntilAnnotation)] = FormatTime(*end);
+  return policy;
 }
 
 Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& region, Json spec, Json binding) {
@@ -111,14 +146,9 @@ Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& re
 
 Policy InlinedPolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules,
                        const api::SovereignRegion& region, const PolicyContext& context, const Json& parameters) {
-  std::vector<Rule> inlined;
-  std::vector<const Rule*> pointers;
-  inlined.reserve(rules.size());
-  for (const Rule* rule : rules) {
-    inlined.emplace_back(*rule).holds = InlineParameters(rule->holds, parameters).value_or(rule->holds);
-    pointers.push_back(&inlined.back());
-  }
-  return PolicyOf(requests, pointers, region, context);
+  PolicyContext with_values = context;
+  with_values.parameters = std::make_shared<const Json>(parameters);
+  return PolicyOf(requests, rules, region, with_values);
 }
 
 bool EnforcesSelector(const api::SovereignRegion& region, const PolicyContext& context) {

@@ -149,6 +149,7 @@ Rule RuleOver(std::span<const ProxyField> fields, const std::function<Bool(const
   rule.texts = false;
   rule.holds = IsEmpty(others);
   rule.shown = Join(others, ", ");
+  rule.offenders = others;
   rule.clauses = kProxyClauses;
   return rule;
 }

@@ -117,6 +117,11 @@ struct Rule {
   bool needs_request = false;     // asks who does it, which a manifest does not tell
   bool audit_only = false;        // no policy: refusing it would not keep it from running
   std::string implied_by;  // another rule's id: where that one is asked too the server asks it alone, and tells of both
+  // For IsOldViolation. `offenders`: if It() has more in it than what violates the rule, the texts that do; not empty
+  // for a violation. `same_use`: false if an update puts a violating value to a new use.
+  List offenders{};
+  Bool same_use{};
+  std::vector<api::RuleException> exceptions{};  // that waive it
 };
 
 // What `holds` is asked of.
@@ -139,6 +144,7 @@ struct RuleContext {
   bool staged_releases = false;  // the region has airlocks: no other pays for RP-304
   // The cluster's DNS is in openshift-dns. Elsewhere that is a namespace which anybody might have created.
   bool openshift = false;
+  std::vector<api::RuleException> exceptions{};  // those of the region that have not ended
   bool operator==(const RuleContext&) const = default;
 };
 

@@ -6,6 +6,7 @@
 
 #include "operator/api/identity.h"
 #include "operator/api/places.h"
+#include "operator/rules/exceptions.h"
 #include "operator/rules/table.h"
 
 namespace rempart::rules {
@@ -14,6 +15,15 @@ Bool IsDeletion() { return Request()["operation"].AsText() == "DELETE"; }
 
 Text NameOfTheObject() {
   return If(IsDeletion(), OldObject()["metadata"]["name"].AsText(), Object()["metadata"]["name"].AsText());
+}
+
+List EntriesWhere(const Item& map, const std::function<Bool(const Item& key)>& violates) {
+  return MapEach(Filter(KeysOf(map.AsMap()), violates),
+                 [&](const Item& key) { return key.AsText() + Literal("=") + map[key.AsText()].AsText(); });
+}
+
+List OnlyIf(const Bool& condition, const Text& text) {
+  return Filter(ListOf({text}), [&](const Item&) { return condition; });
 }
 
 std::string ListOfNames(const std::vector<std::string>& names) {
@@ -100,6 +110,7 @@ std::vector<Rule> RulesOf(const api::SovereignRegion& region, const RuleContext&
   AddSupportRules(region, table);
   AddIdentityRules(region, context, table);
   std::ranges::sort(table, {}, &Rule::id);
+  AddExceptions(context.exceptions, table);
   return table;
 }
 

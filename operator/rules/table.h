@@ -1,6 +1,7 @@
 // The parts of the rule table, a file a topic. Only rules.cc calls them.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,11 @@ void AddEncryptionRules(const api::RegionRules::Storage& storage, const Bool& vo
 // What is asked about. What is deleted has no object, and where a collection is, the request has no name.
 Bool IsDeletion();
 Text NameOfTheObject();
+
+// For Rule::offenders: "KEY=VALUE" of each entry of the map whose key violates the rule.
+List EntriesWhere(const Item& map, const std::function<Bool(const Item& key)>& violates);
+// For Rule::offenders: a list with the text, or an empty one.
+List OnlyIf(const Bool& condition, const Text& text);
 
 // What is said.
 // "a, b" of what may be named; "-" for nothing. Of many, those that a message has room for: "a, b, … (+98)".

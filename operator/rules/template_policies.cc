@@ -6,9 +6,10 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/rules/cel.h"
+#include "operator/rules/exceptions.h"
+#include "operator/rules/old_violations.h"
 #include "operator/rules/policy_parts.h"
 #include "operator/rules/table.h"
-#include "operator/rules/validations.h"
 
 namespace rempart::rules {
 namespace {
@@ -43,22 +44,12 @@ Policy TemplatePolicyOf(const TemplateKinds& kinds, std::vector<Rule> rules, con
   return policy;
 }
 
-// Whether It() violated the rule before this update too.
-Bool ViolatedBefore(const Rule& rule) {
-  const List before{Replace(SubjectsOf(rule), "object", OldObject())};
-  const Bool was_there =
-      Any(before, [&](const Item& old) { return rule.texts ? old.AsText() == It().AsText() : Same(old, It()); });
-  const Bool holds_before{Replace(rule.holds, "object", OldObject())};
-  return Request()["operation"].AsText() == "UPDATE" &&
-         (Uses(rule.holds, "object") ? was_there && !holds_before : was_there);
-}
-
 bool IsImageRule(const Rule& rule) { return rule.id.starts_with("RP-3"); }
 
 // Adds what a template may have although a pod may not.
 Rule ForEnforcedTemplate(Rule rule, const Bool& image_is_replaced, bool selector_is_added) {
   const Text it = It().AsText();
-  Bool excused = ViolatedBefore(rule) || IsClusterController() || IsControllerManager();
+  Bool excused = IsOldViolation(rule) || IsClusterController() || IsControllerManager();
   if (IsImageRule(rule)) {
     excused = excused || it == "auto" || it == " " || image_is_replaced;  // the placeholders of Istio and OpenShift
     rule.fix.en += fmt::format("; if a webhook rewrites its pods, label the namespace {}=false", kCheckTemplatesLabel);
@@ -156,8 +147,10 @@ std::vector<Policy> ReleasePoliciesOf(const api::SovereignRegion& region, const 
         {"batch", "v1", {"jobs"}},
         {"", "v1", {"replicationcontrollers"}}}},
       {"cronreleases", {"spec", "jobTemplate", "spec", "template"}, {{"batch", "v1", {"cronjobs"}}}}};
+  std::vector<Rule> rules = {ReleaseTemplateRule()};
+  AddExceptions(context.rules.exceptions, rules);
   for (const TemplateKinds& kinds : all) {
-    Policy& policy = policies.emplace_back(TemplatePolicyOf(kinds, {ReleaseTemplateRule()}, region, context));
+    Policy& policy = policies.emplace_back(TemplatePolicyOf(kinds, rules, region, context));
     policy.binding["spec"]["matchResources"].erase("objectSelector");  // tenants write their objects' labels
   }
   return policies;

@@ -1,2 +1,2 @@
 # TenantWorkloads.
-rempart_library(rempart_workload operator/workload rempart_perimeter_qualification)
+rempart_library(rempart_workload operator/workload rempart_perimeter_gate)

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "operator/rules/pod_security.h"
 #include "src/base/text.h"
 
 namespace rempart::workload {
@@ -42,6 +43,7 @@ std::string WithoutItsMiddle(std::string_view text) {
 }  // namespace
 
 Refusal ReadRefusal(std::string_view said) {
+  constexpr std::size_t kRuleId = 6;  // "RP-301"
   constexpr std::array<std::string_view, 2> kDenied = {" denied request: ", " denied the request: "};
   std::optional<Parts> denied;
   for (const std::string_view mark : kDenied)
@@ -50,13 +52,14 @@ Refusal ReadRefusal(std::string_view said) {
   if (denied) {
     const auto& [before, words] = *denied;
     // Our rule ids already identify the source.
-    if (words.starts_with("RP-")) return {WithoutItsMiddle(words), true};
+    if (words.starts_with("RP-")) return {WithoutItsMiddle(words), true, CleanText(words.substr(0, kRuleId), kRuleId)};
     return {fmt::format("{} ({})", WithoutItsMiddle(words), CleanText(Speaker(before), 300)), true};
   }
   for (const std::string_view mark : {"\" is forbidden: ", "\" is invalid: "})
     if (const auto parts = SplitAt(said, mark)) {
-      const bool by_rule = parts->second.starts_with("violates PodSecurity") || mark.find("invalid") != mark.npos;
-      return {WithoutItsMiddle(parts->second), by_rule};
+      if (parts->second.starts_with("violates PodSecurity"))
+        return {WithoutItsMiddle(parts->second), true, rules::kPodSecurityRule};
+      return {WithoutItsMiddle(parts->second), mark.contains("invalid")};
     }
   return {WithoutItsMiddle(said), false};
 }

@@ -14,6 +14,7 @@ struct Refusal {
   // True if somebody must change something. Other causes may clear by themselves: a quota, an unavailable webhook, a
   // missing service account.
   bool by_rule = false;
+  std::string rule{};  // the first of Rempart's rules that it names, or RP-706 for Pod Security; else ""
   bool operator==(const Refusal&) const = default;
 };
 

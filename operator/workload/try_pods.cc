@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "operator/api/names.h"
+#include "operator/workload/child.h"
 #include "operator/workload/pod_trial.h"
 #include "src/base/json_members.h"
 #include "src/kube/list_one.h"
@@ -46,7 +47,7 @@ Result<std::optional<Refusal>> Try(kube::Api& api, const kube::Resource& resourc
 
 }  // namespace
 
-Result<std::optional<Refusal>> TryPods(kube::Api& api, const WorkloadObservation& observed, const api::Child& child,
+Result<std::optional<Refusal>> TryPods(kube::Api& api, const WorkloadObservation* observed, const api::Child& child,
                                        std::stop_token stop) {
   // Read the stored child: a webhook may have changed the applied one, for example its registry.
   const auto stored = kube::ListOne(api, api::ResourceOf(child.kind), child.meta.key, stop);
@@ -55,7 +56,11 @@ Result<std::optional<Refusal>> TryPods(kube::Api& api, const WorkloadObservation
   if (pod.is_null()) return Fail(Error::Invalid("the child has no pod template"));
   auto answer = Try(api, api::kPods, pod, stop);
   if (!answer || *answer || child.kind != api::ChildKind::kStatefulSet) return answer;
-  for (const Json& claim : ClaimsOf(*stored, FirstMissing(observed, *stored))) {
+  // The pods of a plain StatefulSet may not be cached. It creates them in order.
+  const std::int64_t ordinal = observed != nullptr ? FirstMissing(*observed, *stored)
+                                                   : FirstOrdinal(FindNonNull(*stored, "spec")) +
+                                                         MemberInt(ValueAt(*stored, {"status"}), "replicas");
+  for (const Json& claim : ClaimsOf(*stored, ordinal)) {
     const std::string name = MemberText(FindNonNull(claim, "metadata"), "name");
     const auto there = kube::ListOne(api, api::kClaims, {child.meta.key.ns, name}, stop);
     if (there) continue;  // an existing claim is reused

@@ -13,7 +13,8 @@ namespace rempart::workload {
 
 // Returns nullopt if the pods (and a StatefulSet's volume claims) would be admitted. Writes nothing. Errors: the server
 // is unavailable, the child is gone, a webhook does not support dry runs, or an RBAC permission is missing.
-Result<std::optional<Refusal>> TryPods(kube::Api& api, const WorkloadObservation& observed, const api::Child& child,
+// `observed`: null unless the child is a TenantWorkload's.
+Result<std::optional<Refusal>> TryPods(kube::Api& api, const WorkloadObservation* observed, const api::Child& child,
                                        std::stop_token stop);
 
 }  // namespace rempart::workload

@@ -293,8 +293,9 @@ ApplyOutcome WorkloadReconciler::ApplyChild(const WorkloadObservation& observed,
   std::string body = creating ? OnlyCreate(plan.desired) : plan.desired;
   ApplyOutcome outcome;
   // To tell what was put back. Without it, that is done all the same.
-  const auto before = plan.drifted ? kube::ListOne(api_, resource, workload.meta.key, context.stop())
-                                   : Result<Json>(Fail(Error::NotFound("not looked for")));
+  const auto before = plan.drifted
+                          ? kube::ListOne(api_, resource, workload.meta.key, context.stop(), VersionOf(observed.child))
+                          : Result<Json>(Fail(Error::NotFound("not looked for")));
 
   // A count that was only read from the child must not undo what an autoscaler has set since.
   const bool repeats_count = !creating && workload.replicas_left_out && observed.child->wanted_by_us;
@@ -364,7 +365,7 @@ Result<std::optional<Duration>> WorkloadReconciler::LookAtPods(WorkloadObservati
   const TrialMemory before = memory.trial ? *memory.trial : TrialMemory{.begun = memory.trial_begun};
   TrialPlan trial = PlanTrial(observed, child, outcome && outcome->child, before, clock_.Mono());
   if (trial.what == TrialPlan::Do::kAsk) {
-    auto answer = TryPods(api_, observed, *child, context.stop());
+    auto answer = TryPods(api_, &observed, *child, context.stop());
     if (!answer && answer.error().kind == ErrorKind::kCancelled) return Fail(std::move(answer.error()));
     if (!answer) log::Debug("cannot tell whether pods would be admitted", {{"error", answer.error()}});
     trial.memory = AfterTrial(std::move(trial.memory), *child, std::move(answer), clock_.Mono());

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "src/base/parse_number.h"
 #include "src/kube/decode.h"
 
 namespace rempart::kube {
@@ -22,6 +23,17 @@ Result<bool> IsServed(Api& api, const Resource& resource, std::stop_token stop) 
   bool served = false;
   (*list)["resources"].ForEachElement([&](View one) { served = served || one["name"].Str() == resource.plural; });
   return served;
+}
+
+Result<int> MinorVersion(Api& api, const std::stop_token& stop) {
+  const auto reply = api.Do({.method = "GET", .target = "/version", .doing = "get the version"}, stop);
+  const auto version = reply ? ParseOnThread(reply->body) : Fail(reply.error());
+  if (!version) return Fail(version.error());
+  // A server that emulates an older version has that version's features. Providers write "34+".
+  const std::string_view minor = (*version)["emulationMinor"].Str((*version)["minor"].Str());
+  const auto number = ParseNumber<int>(minor.substr(0, minor.find('+')));
+  if (!number) return Fail(Error::Invalid("get the version: the answer has no minor version"));
+  return *number;
 }
 
 Result<std::vector<std::string>> ListApiVersions(Api& api, const std::stop_token& stop) {

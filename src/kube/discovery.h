@@ -15,6 +15,9 @@ namespace rempart::kube {
 // authenticated may read).
 Result<bool> IsServed(Api& api, const Resource& resource, std::stop_token stop);
 
+// Returns 36 for Kubernetes 1.36.
+Result<int> MinorVersion(Api& api, const std::stop_token& stop);
+
 // Returns each "GROUP/VERSION" and "GROUP/VERSION/Kind", as Helm's .Capabilities.APIVersions has them. An unavailable
 // API gives no kinds.
 Result<std::vector<std::string>> ListApiVersions(Api& api, const std::stop_token& stop);

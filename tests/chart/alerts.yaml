@@ -159,6 +159,17 @@ alerts:
     - operator-0 rempart_region_pause_end_timestamp_seconds{region="france"}: 0+0x5 600x70
     quiet:
     - operator-0 rempart_region_pause_end_timestamp_seconds{region="france"}: 0+0x90
+  RempartPodsDenied:
+    fires:
+    - operator-0 rempart_denied_workload{region="france",workload="web",rule="RP-301"}: _x5 1x70
+    quiet:
+    - operator-0 rempart_denied_workload{region="france",workload="web",rule="RP-301"}: _x5 1 stale # while a policy loads
+  RempartExceptionEnding:
+    fires:
+    - operator-0 rempart_exception_end_timestamp_seconds{region="france",exception="db",needed="true"}: _x5 86400x70
+    quiet:
+    - operator-0 rempart_exception_end_timestamp_seconds{region="france",exception="db",needed="true"}: 864000x90
+    - operator-0 rempart_exception_end_timestamp_seconds{region="france",exception="db",needed="false"}: 86400x90
   RempartNoQualifiedNodes:
     fires:
     - operator-0 rempart_region_nodes{region="france",state="qualified"}: 3x5 0x70

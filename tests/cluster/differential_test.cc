@@ -41,6 +41,27 @@ struct Kind {
   std::function<Json(Generator&)> make;
 };
 
+// Returns `old` with some of the other's members and elements.
+Json Mixed(Json old, const Json& other, std::mt19937_64& random) {
+  for (std::vector<std::pair<Json*, const Json*>> todo = {{&old, &other}}; !todo.empty();) {
+    const auto [to, from] = todo.back();
+    todo.pop_back();
+    if (to->is_object() && from->is_object()) {
+      for (const auto& [key, member] : from->items())
+        if (to->contains(key))
+          todo.emplace_back(&(*to)[key], &member);
+        else if (random() % 4 == 0 && !member.is_null())
+          (*to)[key] = member;
+    } else if (to->is_array() && from->is_array() && random() % 2 == 0) {
+      if (!to->empty() && random() % 3 == 0) to->erase(0);
+      if (!from->empty()) to->push_back(from->front());
+    } else if (to->type() == from->type() && random() % 4 == 0) {
+      *to = *from;
+    }
+  }
+  return old;
+}
+
 class DifferentialTest : public GateTest {
  protected:
   void Prepare(const std::string& enforcement, const Json& more = Json::object()) {
@@ -149,6 +170,57 @@ class DifferentialTest : public GateTest {
           << rule.id << " was never named";
   }
 
+  // Stores some of the objects, which Warn mode allows, and compares updates that keep a part of them.
+  void RunUpdates(const Kind& kind) {
+    SCOPED_TRACE(kind.name);
+    const std::uint64_t seed = Generator::Seed();
+    ASSERT_TRUE(AwaitPolicyOf(kind, seed)) << "the server names no rule, with REMPART_SEED=" << seed;
+    Generator generator(seed, region_, NodeName("a"), NodeName("foreign"));
+    std::mt19937_64 random(seed);
+    int added = 0, kept = 0;
+    for (int i = 0; i < kind.count && !HasFailure(); ++i) {
+      Json made = kind.make(generator);
+      if (const Verdicts first = Compare(kind, made); !first.valid || !first.agree || !IsReadable(kind, made)) continue;
+      const kube::ObjectKey key{kind.resource.namespaced ? ns_ : "", id_ + "-old-" + std::to_string(i)};
+      made["metadata"]["name"] = key.name;
+      const auto created = cluster().api().Create(kind.resource, key.ns, made.dump(), {});
+      if (!created) continue;
+      const Json stored = Json::parse(created->body);
+      for (int round = 0; round < 4; ++round) {
+        Json changed = Mixed(stored, kind.make(generator), random);
+        for (const char* own : {"name", "namespace", "resourceVersion"})
+          if (stored["metadata"].contains(own)) changed["metadata"][own] = stored["metadata"][own];
+        changed["metadata"]["annotations"]["note"] = "changed";
+        const auto reply = cluster().api().Do({.method = "PUT",
+                                               .target = kind.resource.Path(key.ns, key.name) + "?dryRun=All",
+                                               .body = changed.dump(),
+                                               .doing = "update"},
+                                              {});
+        if (!reply) continue;
+        const Json after = Json::parse(reply->body),
+                   request = {{"operation", "UPDATE"}, {"userInfo", {{"username", "a"}}}};
+        if (!IsReadable(kind, after)) continue;
+        std::set<std::string> by_server, by_us;
+        for (const std::string& warning : reply->warnings) Collect(warning, by_server);
+        for (const auto& one :
+             rules::Judge(table_, declared_.rules.language, parameters_, {kind.gate, &after, &stored, &request}))
+          by_us.insert(one.rule);
+        std::erase_if(by_us, [&](const std::string& id) {
+          return std::ranges::find(table_, id, &rules::Rule::id)->needs_request;
+        });
+        by_server.erase("RP-405");
+        EXPECT_EQ(by_us, by_server) << "REMPART_SEED=" << seed << "\n" << stored.dump() << "\n" << after.dump();
+        const bool violates = !rules::Judge(table_, declared_.rules.language, parameters_, {kind.gate, &after}).empty();
+        if (violates) ++(by_us.empty() ? kept : added);
+      }
+      (void)cluster().Delete(kind.resource, key);
+    }
+    std::printf("%s: %d updates add a violation, %d keep an old one\n", kind.name.c_str(), added, kept);
+    updates_added_ += added;
+    updates_kept_ += kept;
+  }
+  int updates_added_ = 0, updates_kept_ = 0;
+
  protected:
   // From here on it is `kubectl rempart check` that judges, which knows that the server adds what is missing.
   void JudgeByCommandLine() {
@@ -160,6 +232,12 @@ class DifferentialTest : public GateTest {
   int all_judged_ = 0;  // by both
 
  private:
+  // In Warn mode the server says nothing of a value of the wrong type.
+  bool IsReadable(const Kind& kind, const Json& object) const {
+    const auto found = rules::Judge(table_, declared_.rules.language, parameters_, {kind.gate, &object});
+    return object.value("metadata", Json()).is_object() &&
+           std::ranges::none_of(found, [](const auto& one) { return one.message.contains("(unreadable)"); });
+  }
   // Each policy takes effect in its own time.
   bool AwaitPolicyOf(const Kind& kind, std::uint64_t seed) {
     Generator generator(seed, region_, NodeName("a"), NodeName("foreign"));
@@ -238,6 +316,32 @@ TEST_F(DifferentialTest, EvaluatorAndServerAgree) {
   Run({"pods/binding", Gate::kBindings, api::kPods, "binding", Count(600), [](auto& g) { return g.Binding(); }});
   Run({"bindings", Gate::kBindings, kBindings, "", Count(600), [](auto& g) { return g.Binding(); }});
   EXPECT_GE(all_judged_, Count(10'000));
+}
+
+TEST_F(DifferentialTest, EvaluatorAndServerAgreeOnWhatAnUpdateAdds) {
+  REMPART_FROM_1_36("the server keeps every field that is generated");
+  ServeOthersKinds();
+  Prepare("Warn", Json::parse(R"({"keys": {"allowedStores": ["vault-fr"]}, "network": {
+      "ranges": ["10.0.0.0/8"], "ingressClasses": ["nginx-fr"], "gatewayClasses": ["envoy-fr"],
+      "egress": [{"cidr": "10.0.0.0/8"}]}})"));
+  namespace probe = rules::probe;
+  constexpr int kObjects = 40;
+  RunUpdates({"services", Gate::kServices, probe::kServices, "", kObjects, [](auto& g) { return g.Service(); }});
+  RunUpdates({"endpointslices", Gate::kEndpoints, probe::kSlices, "", kObjects, [](auto& g) { return g.Slice(); }});
+  RunUpdates({"endpoints", Gate::kEndpoints, probe::kEndpoints, "", kObjects, [](auto& g) { return g.Endpoints(); }});
+  RunUpdates({"networkpolicies", Gate::kPolicies, api::kNetworkPolicies, "", kObjects,
+              [](auto& g) { return g.NetworkPolicy(); }});
+  RunUpdates({"ingresses", Gate::kIngresses, probe::kIngresses, "", kObjects, [](auto& g) { return g.Ingress(); }});
+  RunUpdates({"gateways", Gate::kGateways, probe::kGateways, "", kObjects, [](auto& g) { return g.Gateway(); }});
+  RunUpdates({"httproutes", Gate::kRoutes, probe::kHttpRoutes, "", kObjects, [](auto& g) { return g.Route(); }});
+  RunUpdates({"externalsecrets", Gate::kStores, probe::kExternalSecrets, "", kObjects,
+              [](auto& g) { return g.ExternalSecret(); }});
+  RunUpdates(
+      {"dnsendpoints", Gate::kAddons, probe::kDnsEndpoints, "", kObjects, [](auto& g) { return g.DnsEndpoint(); }});
+  RunUpdates({"virtualservices", Gate::kAddons, probe::kVirtualServices, "", kObjects,
+              [](auto& g) { return g.VirtualService(); }});
+  EXPECT_GT(updates_added_, 20);
+  EXPECT_GT(updates_kept_, 20);
 }
 
 TEST_F(DifferentialTest, EvaluatorAndServerAgreeOnEncryption) {

@@ -272,6 +272,95 @@ spec:
                 - Warn
                 - Enforce
                 type: string
+              exceptions:
+                description: Rules that are waived for one workload or namespace, until a date. `kubectl rempart exception add` writes an entry. See docs/exceptions.md.
+                items:
+                  properties:
+                    name:
+                      description: The exception's name, which the status, the report and alerts show.
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      type: string
+                    namespace:
+                      description: The namespace that gets the exception.
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    reason:
+                      description: Why the rule is waived. The status and the report show it.
+                      maxLength: 256
+                      minLength: 1
+                      type: string
+                    rule:
+                      description: The waived rule. Placement, Pod Security, the rules that protect the region itself, and those on cluster-scoped objects cannot be waived.
+                      enum:
+                      - RP-301
+                      - RP-302
+                      - RP-303
+                      - RP-304
+                      - RP-401
+                      - RP-407
+                      - RP-408
+                      - RP-410
+                      - RP-414
+                      - RP-501
+                      - RP-502
+                      - RP-503
+                      - RP-504
+                      - RP-505
+                      - RP-506
+                      - RP-508
+                      - RP-509
+                      - RP-510
+                      - RP-511
+                      - RP-512
+                      - RP-513
+                      - RP-514
+                      - RP-515
+                      - RP-516
+                      - RP-517
+                      - RP-518
+                      - RP-519
+                      - RP-520
+                      - RP-521
+                      - RP-522
+                      - RP-523
+                      - RP-524
+                      - RP-525
+                      - RP-526
+                      - RP-527
+                      - RP-528
+                      - RP-530
+                      - RP-531
+                      - RP-532
+                      - RP-533
+                      - RP-601
+                      - RP-602
+                      - RP-605
+                      - RP-606
+                      - RP-608
+                      type: string
+                    until:
+                      description: When the exception ends. Nothing is evicted then, and the entry can stay.
+                      format: date-time
+                      type: string
+                    workload:
+                      description: 'The name of a workload or another object. Its pods and claims are covered too. A tenant chooses its names, so an exception trusts the whole namespace. Default: every object in the namespace.'
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                      type: string
+                  required:
+                  - name
+                  - rule
+                  - namespace
+                  - reason
+                  - until
+                  type: object
+                maxItems: 100
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               exemptNamespaces:
                 description: Namespaces that are exempt from the rules, besides `kube-system` and Rempart's own. With `access.support`, support tokens still expire there (RP-710).
                 items:
@@ -1166,6 +1255,30 @@ spec:
                     description: The number of violations. `status.violations` lists them by rule.
                     format: int64
                     type: integer
+                  waived:
+                    description: The objects that violate a rule which an exception waives. They do not count as violations.
+                    items:
+                      properties:
+                        count:
+                          description: How many objects need it.
+                          format: int64
+                          type: integer
+                        exception:
+                          description: The exception's name.
+                          type: string
+                        objects:
+                          description: The first 3 of them, such as `Pod acme/web`.
+                          items:
+                            maxLength: 600
+                            type: string
+                          type: array
+                      required:
+                      - exception
+                      type: object
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - exception
+                    x-kubernetes-list-type: map
                 type: object
               checks:
                 description: The operator's heartbeat, and the results of its compliance checks. See docs/checks.md.
@@ -1246,6 +1359,29 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              deniedWorkloads:
+                description: The workloads that lack pods because a rule denies them, in Enforce mode. Absent if there are none. See docs/rules.md#denied-pods.
+                properties:
+                  count:
+                    description: How many there are.
+                    format: int32
+                    type: integer
+                  first:
+                    description: At most 20 of them, and 3 of a namespace.
+                    items:
+                      properties:
+                        message:
+                          description: The beginning of the denial.
+                          type: string
+                        rule:
+                          description: The first rule that denies its pods.
+                          type: string
+                        workload:
+                          description: The workload, such as `Deployment acme/web`.
+                          type: string
+                      type: object
+                    type: array
+                type: object
               gate:
                 description: The last self-test of the admission policies. The condition `SelfTested` summarizes it. See docs/rules.md#self-test.
                 properties:

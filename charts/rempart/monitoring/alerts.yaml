@@ -168,6 +168,22 @@ admission:
   severity: warning
   summary: Somebody edited or deleted Rempart's admission policies.
   description: The operator reverted the change. Requests may have been admitted in between.
+- alert: RempartPodsDenied
+  # The window bridges a change of leader, which would restart `for`.
+  expr: max by (region, workload, rule) (max_over_time(rempart_denied_workload{<operator>}[2m])) > 0
+  for: 5m
+  severity: warning
+  summary: A workload lacks pods because a rule denies them.
+  description: "{{ $labels.rule }} denies the pods of {{ $labels.workload }} in region {{ $labels.region }}. Run kubectl rempart status."
+- alert: RempartExceptionEnding
+  expr: >-
+    max by (region, exception, rule, scope) (rempart_exception_end_timestamp_seconds{<operator>, needed="true"}) - time() < 3 * 86400
+  for: 5m
+  severity: warning
+  summary: An exception that existing objects need ends within 3 days.
+  description: >-
+    When the exception {{ $labels.exception }} of region {{ $labels.region }} ends, {{ $labels.rule }} denies new pods and objects of
+    {{ $labels.scope }} again. Run kubectl rempart status.
 
 violations:
 - alert: RempartViolations

@@ -72,6 +72,7 @@ Facts CheckController::CurrentFacts(const std::string& region) {
     if (const auto expires = profile->expires) facts.profile_expiry[profile->meta.key.name] = *expires;
   for (const auto& object : caches.GateOf(region)) {
     if (object->kind == api::GateKind::kPolicy) facts.policies.insert(object->meta.key.name);
+    if (const auto until = object->exceptions_until) facts.exceptions_until[object->meta.key.name] = *until;
     if (object->kind == api::GateKind::kBinding) facts.policy_bindings.insert(object->meta.key.name);
   }
   return facts;

@@ -6,6 +6,7 @@
 #include "operator/api/hosting_profile.h"
 #include "operator/api/key_destruction.h"
 #include "operator/api/names.h"
+#include "operator/api/rule_exception.h"
 #include "operator/api/support_access.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
@@ -43,7 +44,11 @@ void FactReader::ReadPerimeter() {
       facts_.profile_expiry[ObjectName(object)] = *expires;
   });
   List(api::kRegions, [&](kube::View object) { facts_.region_names.insert(ObjectName(object)); });
-  List(api::kAdmissionPolicies, [&](kube::View object) { facts_.policies.insert(ObjectName(object)); });
+  List(api::kAdmissionPolicies, [&](kube::View object) {
+    facts_.policies.insert(ObjectName(object));
+    if (const auto until = ParseTime(object["metadata"]["annotations"][api::kExceptionsUntilAnnotation].Str()))
+      facts_.exceptions_until[ObjectName(object)] = *until;
+  });
   List(api::kAdmissionPolicyBindings, [&](kube::View object) { facts_.policy_bindings.insert(ObjectName(object)); });
 }
 

@@ -131,7 +131,8 @@ struct Facts {
   std::map<std::string, std::string> own_pods;                      // the node of each of Rempart's pods
   std::vector<ComponentFacts> components;
   std::vector<api::Heartbeat> heartbeats;
-  std::set<std::string> policies, policy_bindings;  // names
+  std::set<std::string> policies, policy_bindings;   // names
+  std::map<std::string, WallTime> exceptions_until;  // by policy, see api::kExceptionsUntilAnnotation
   std::map<std::string, WallTime> profile_expiry;
   bool audit_off = false;  // whoever gathered the facts runs no audit
   std::vector<KeyFacts> keys;

@@ -7,6 +7,7 @@
 
 #include "operator/api/conditions.h"
 #include "operator/api/find_condition.h"
+#include "operator/api/rule_exception.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
 
@@ -108,6 +109,31 @@ void ReadViolations(const Json& status, RegionStatus& region) {
   if (!region.violations && !region.by_rule.empty()) region.violations = sum;
 }
 
+void ReadWaivedAndDenied(const Json& spec, const Json& status, RegionStatus& region) {
+  ForFirst(MemberOrNull(spec, "exceptions"), api::kMaxExceptions, [&](const Json& one) {
+    region.exceptions.push_back({BoundedTextAt(one, "name"),
+                                 BoundedTextAt(one, "rule"),
+                                 BoundedTextAt(one, "namespace"),
+                                 BoundedTextAt(one, "workload"),
+                                 BoundedTextAt(one, "reason", kText),
+                                 ParseTime(MemberText(one, "until")).value_or(WallTime()),
+                                 0,
+                                 {}});
+  });
+  ForFirst(ValueAt(status, {"audit", "waived"}), api::kMaxExceptions, [&](const Json& one) {
+    const auto its = std::ranges::find(region.exceptions, MemberText(one, "exception"), &RegionStatus::Exception::name);
+    if (its == region.exceptions.end()) return;
+    its->count = MemberCount(one, "count").value_or(0);
+    its->objects = NamesIn(MemberOrNull(one, "objects"), kObjects);
+  });
+  const Json& denied = MemberOrNull(status, "deniedWorkloads");
+  region.denied_count = MemberCount(denied, "count").value_or(0);
+  ForFirst(MemberOrNull(denied, "first"), kListed, [&](const Json& one) {
+    region.denied.push_back(
+        {BoundedTextAt(one, "workload", kText), BoundedTextAt(one, "rule"), BoundedTextAt(one, "message", kText)});
+  });
+}
+
 }  // namespace
 
 bool RegionStatus::IsReady() const { return current && !deleting && ready && ready->status == "True"; }
@@ -139,6 +165,8 @@ RegionStatus ReadRegionStatus(const Json& object) {
   region.last_held = BoundedTextAt(gate, "lastHeld");
   region.not_probed = NamesIn(MemberOrNull(gate, "notProbed"), kRules);
   ReadViolations(status, region);
+  region.exceptions_ending = ConditionOf(status, "ExceptionsEnding");
+  ReadWaivedAndDenied(spec, status, region);
   const Json& namespaces = MemberOrNull(status, "namespaces");
   region.governed = MemberCount(namespaces, "governed");
   region.in_no_region = MemberCount(namespaces, "inNoRegion");

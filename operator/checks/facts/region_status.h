@@ -26,11 +26,24 @@ struct RegionStatus {
     std::vector<std::string> objects;  // the first that it is against: "Pod acme/web"
     std::optional<std::uint64_t> objects_in_all;
   };
+  struct Exception {  // from the spec, with what the audit found
+    std::string name, rule, ns, workload, reason;
+    WallTime until{};
+    std::uint64_t count = 0;           // of the objects that need it
+    std::vector<std::string> objects;  // the first of them
+    std::string Scope() const { return ns + "/" + (workload.empty() ? "*" : workload); }
+  };
+  struct DeniedWorkload {
+    std::string workload, rule, message;
+  };
   std::string name, country, enforcement;
   bool deleting = false;
   bool there = false;    // the operator has looked at the region
   bool current = false;  // and at its spec as it is now
-  std::optional<Condition> ready, self_tested, expiring, fully_declared;
+  std::optional<Condition> ready, self_tested, expiring, fully_declared, exceptions_ending;
+  std::vector<Exception> exceptions;   // also those that have ended
+  std::vector<DeniedWorkload> denied;  // the first
+  std::uint64_t denied_count = 0;
   std::optional<std::uint64_t> qualified, outside;
   std::map<std::string, std::uint64_t> zones;
   std::vector<std::pair<std::string, std::uint64_t>> reasons;  // of the nodes outside that are listed, most first

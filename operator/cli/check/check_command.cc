@@ -91,7 +91,7 @@ CommandResult Check(const CheckArguments& arguments, const CheckDeps& deps) {
   if (!format) return Unusable("-o " + arguments.format + ": expected table, wide, json, sarif, junit or github");
 
   const auto regions = Jurisdiction::Of({arguments.region_file, arguments.ns, arguments.kube_version},
-                                        {deps.cluster, deps.context, deps.make_judge});
+                                        {deps.cluster, deps.context, deps.make_judge, deps.now});
   if (!regions) return Unusable(regions.error().message);
   Jurisdiction& by = **regions;
 

@@ -42,7 +42,8 @@ struct CheckDeps {
   std::function<std::vector<RuleText>(const std::vector<api::SovereignRegion>&, const RegionPlaces&)>
       rules;  // RuleTexts
   std::string version;
-  Page page{};  // where the table is printed
+  Page page{};                    // where the table is printed
+  std::optional<WallTime> now{};  // without it, no exception applies
 };
 
 // Exit code: see ExitCode; 2 also where there is no region to judge by.

@@ -65,7 +65,7 @@ Result<std::unique_ptr<Jurisdiction>> Jurisdiction::Of(const JurisdictionArgumen
     const api::SovereignRegion& region = made->regions_.front();
     auto evaluator = deps.make_evaluator(region, {*minor >= kFirstMutatingMinor,
                                                   {},
-                                                  ContextOf(region, made->places_, deps.context),
+                                                  ContextOf(region, made->places_, deps.context, deps.now),
                                                   made->defaults_,
                                                   true,
                                                   *minor});
@@ -87,7 +87,7 @@ Result<std::unique_ptr<Jurisdiction>> Jurisdiction::Of(const JurisdictionArgumen
   const QualifiedNodes nodes = std::move(cluster->nodes);
   const NamesByRegion released = std::move(cluster->released), governed = std::move(cluster->governed);
   const auto make_evaluator = [&](const api::SovereignRegion& region) {
-    rules::PolicyContext context = ContextOf(region, made->places_, deps.context);
+    rules::PolicyContext context = ContextOf(region, made->places_, deps.context, deps.now);
     context.rules.openshift = openshift;
     context.rules.other_regions = OthersHaveNodes(region, made->regions_, nodes);
     return deps.make_evaluator(region, {.mutates = mutates,

@@ -22,6 +22,7 @@ struct JurisdictionDeps {
   std::function<Result<ClusterView>()> cluster;  // called where no region file is given
   rules::PolicyContext context;                  // of the operator: its own namespace is exempt
   std::function<Result<Judge>(const api::SovereignRegion&, const JudgeSettings&)> make_evaluator;  // JudgeBy
+  std::optional<WallTime> now{};  // without it, no exception applies
 };
 
 // EvaluatorOf, IsExempt and RegionOf are thread-safe once nothing more is expected.

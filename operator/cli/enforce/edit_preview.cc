@@ -88,7 +88,7 @@ Result<std::set<std::string>> CurrentViolations(const EnforceDeps& deps, const a
                                                 const audit::AuditTarget& live) {
   std::set<std::string> keys;
   if (!IsInEnforce(*live.region) || live.region->pause) return keys;
-  const auto setup = audit::ReadSetup(deps.api, membership, live);
+  const auto setup = audit::ReadSetup(deps.api, membership, live, deps.now());
   if (!setup) return Fail(setup.error());
   const auto note = [&](const kube::Resource&, const Json& object, const std::vector<rules::Violation>& violations) {
     for (const rules::Violation& one : violations)
@@ -136,7 +136,7 @@ Result<CommandResult> EvaluateEdit(const EnforceArguments& arguments, const Enfo
   Impact::Edit found{.before = live.value_or(audit::AuditTarget{.region = region})};
   region = std::make_shared<const api::SovereignRegion>(edit->region);
   const auto target = audit::FindTarget(*membership, arguments.region);
-  auto setup = target ? audit::ReadSetup(deps.api, *membership, *target) : Fail(target.error());
+  auto setup = target ? audit::ReadSetup(deps.api, *membership, *target, deps.now()) : Fail(target.error());
   if (!setup) return Fail(setup.error());
   if (const auto& images = found.before.region->rules.images)  // the stored parameters also have the old spec's digests
     std::erase_if(setup->released,

@@ -20,20 +20,6 @@ namespace {
 constexpr Duration kPollInterval = std::chrono::milliseconds(500);
 constexpr std::size_t kMaxEntries = 50;
 
-// The last status that was read: one for which `done` holds, or the one at the deadline.
-Result<RegionStatus> AwaitStatus(const std::string& name, Duration timeout, const EnforceDeps& deps,
-                                 const std::function<bool(const RegionStatus&)>& done) {
-  for (const WallTime deadline = deps.now() + timeout;; deps.pause(kPollInterval)) {
-    const auto reply = deps.api.Get(api::kRegions, {"", name}, {});
-    const bool last = deps.now() >= deadline;
-    if (!reply && reply.error().kind == ErrorKind::kTransient && !last) continue;
-    if (!reply) return Fail(Error(reply.error()));
-    const auto object = kube::ParseAnswerJson(reply->body);
-    if (!object) return Fail(Error(object.error()));
-    if (RegionStatus status = ReadStatus(*object, {}); last || done(status)) return status;
-  }
-}
-
 // The evaluation reads the operator's node labels, which follow the status by a moment.
 bool HasLabelledNodes(const RegionStatus& status, const audit::AuditSetup& setup) {
   return status.qualified == setup.qualified_nodes.size();
@@ -69,7 +55,7 @@ Result<Evaluation> Evaluate(const EnforceArguments& arguments, Duration timeout,
     if (!target) return Fail(Error(target.error()));
     if (status->ready && status->ready->reason.starts_with("Profile"))
       return Fail(Error::Invalid(fmt::format("region {} is not Ready: {}", arguments.region, status->ready->message)));
-    const auto setup = audit::ReadSetup(deps.api, *membership, *target);
+    const auto setup = audit::ReadSetup(deps.api, *membership, *target, deps.now());
     // After a first install, the API server may reject the PerimeterParameters until it has discovered the new CRDs.
     if (!setup && setup.error().kind != ErrorKind::kNotFound) return Fail(Error(setup.error()));
     if (!setup || !status->current || !HasLabelledNodes(*status, *setup)) {
@@ -141,6 +127,19 @@ CommandResult AwaitSelfTest(const EnforceArguments& arguments, Duration timeout,
 }
 
 }  // namespace
+
+Result<RegionStatus> AwaitStatus(const std::string& name, Duration timeout, const EnforceDeps& deps,
+                                 const std::function<bool(const RegionStatus&)>& done) {
+  for (const WallTime deadline = deps.now() + timeout;; deps.pause(kPollInterval)) {
+    const auto reply = deps.api.Get(api::kRegions, {"", name}, {});
+    const bool last = deps.now() >= deadline;
+    if (!reply && reply.error().kind == ErrorKind::kTransient && !last) continue;
+    if (!reply) return Fail(Error(reply.error()));
+    const auto object = kube::ParseAnswerJson(reply->body);
+    if (!object) return Fail(Error(object.error()));
+    if (RegionStatus status = ReadStatus(*object, {}); last || done(status)) return status;
+  }
+}
 
 Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer) {
   const Json patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", region.generation}},

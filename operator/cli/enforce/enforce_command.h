@@ -7,6 +7,7 @@
 #include <string>
 
 #include <vector>
+#include "operator/checks/facts/region_status.h"
 #include "operator/cli/common/command_context.h"
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/common/layout.h"
@@ -43,6 +44,10 @@ CommandResult RunEnforceCommand(const EnforceArguments& arguments, CommandContex
 
 // Connects to the cluster. `context` outlives the result.
 Result<EnforceDeps> MakeEnforceDeps(CommandContext& context);
+
+// Returns the last status that was read: one for which `done` holds, or the one at the deadline.
+Result<checks::RegionStatus> AwaitStatus(const std::string& name, Duration timeout, const EnforceDeps& deps,
+                                         const std::function<bool(const checks::RegionStatus&)>& done);
 
 // Sets the region's field at this JSON pointer to Enforce. Fails if the spec has changed since `region` was read.
 Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer);

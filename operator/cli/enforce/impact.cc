@@ -114,15 +114,17 @@ void Impact::Add(const kube::Resource& resource, const Json& object, const std::
 
 void Impact::AddOnDemandPod(const OnDemandPod& pod) {
   const std::vector<std::string>& governed = target_.namespaces.governed;
-  if (governed.empty()) return;
-  const Json object = {{"metadata", {{"namespace", governed.front()}}},
-                       {"spec", {{"containers", Json::array({{{"name", "main"}, {"image", pod.image}}})}}}};
   const std::string name =
       Printable(fmt::format("{} ({} of Deployment {})", pod.purpose, pod.setting, pod.controller), kMaxNameBytes);
-  for (const rules::Violation& one :
-       audit::ObjectEvaluator(*target_.region, setup_, governed).Evaluate(rules::Gate::kPods, object))
-    if (one.rule != rules::kPodSecurityRule)  // only its image is known
-      later_[name].messages.try_emplace({one.rule, ""}, Printable(one.message, kMaxMessageBytes));
+  const audit::ObjectEvaluator evaluator(*target_.region, setup_, governed);
+  // Namespaces differ only by their exceptions.
+  for (const std::string& ns : governed | std::views::take(std::ssize(setup_.context.rules.exceptions) + 1)) {
+    const Json object = {{"metadata", {{"namespace", ns}}},
+                         {"spec", {{"containers", Json::array({{{"name", "main"}, {"image", pod.image}}})}}}};
+    for (const rules::Violation& one : evaluator.Evaluate(rules::Gate::kPods, object))
+      if (one.rule.starts_with("RP-3"))  // only its image is known
+        later_[name].messages.try_emplace({one.rule, ""}, Printable(one.message, kMaxMessageBytes));
+  }
 }
 
 void Impact::AddNamespace(const api::Namespace& ns) {

@@ -185,8 +185,9 @@ CommandResult Fix(const FixArguments& arguments, const FixDeps& deps) {
     return Unusable("--write-lock " + kept.error().message);
   const auto policies = PoliciesFile::Read(arguments.policies_file);
   if (!policies) return Unusable("--write-policies " + policies.error().message);
-  const auto regions = Jurisdiction::Of({arguments.region_file, arguments.ns, arguments.kube_version},
-                                        {deps.check.cluster, deps.check.context, deps.check.make_judge});
+  const auto regions =
+      Jurisdiction::Of({arguments.region_file, arguments.ns, arguments.kube_version},
+                       {deps.check.cluster, deps.check.context, deps.check.make_judge, deps.check.now});
   if (!regions) return Unusable(regions.error().message);
   auto files = ReadFixFiles(paths, arguments, deps);
   if (!files) return Unusable(files.error().message);

@@ -4,6 +4,7 @@
 
 #include "operator/api/names.h"
 #include "operator/rules/kinds.h"
+#include "src/base/json_members.h"
 #include "src/kube/pod_defaults.h"
 
 namespace rempart::cli {
@@ -53,6 +54,7 @@ class Walk {
     judge_("", object);
     if (const Json* metadata = Member(object, "metadata")) {
       if (const auto ns = metadata->find("namespace"); ns != metadata->end()) namespace_ = *ns;
+      name_ = MemberText(*metadata, "name");
     }
     placed_ = kind.group == api::kGroup;
     if (kind == kPod) TakeVolumes(object, "");
@@ -141,12 +143,14 @@ class Walk {
     if (Json* own = Member(part, "metadata")) metadata = std::move(*own);
     if (metadata.is_null()) metadata = Json::object();
     if (metadata.is_object() && !namespace_.is_null()) metadata["namespace"] = namespace_;
+    if (metadata.is_object() && !name_.empty()) metadata["name"] = name_;  // by which an exception finds it
     if (Json* spec = Member(part, "spec")) made["spec"] = std::move(*spec);
     return made;
   }
 
   const std::function<void(const std::string&, const Json&)>& judge_;
   Json namespace_;
+  std::string name_;
   bool placed_ = false;  // by the operator
   std::vector<std::string> unreadable_;
 };

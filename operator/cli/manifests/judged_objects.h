@@ -20,9 +20,9 @@ inline constexpr char kPlacedPods[] = "rempart.dev/v1alpha1";
 // ("spec.template."), or CronJob ("spec.jobTemplate.spec.template."); in a custom resource of any other kind, wherever
 // below its members an object has a `spec` with a list of `containers` (but in those of policy engines); a
 // PersistentVolumeClaim for the claim templates of a StatefulSet ("spec.volumeClaimTemplates[0].") and of a pod's
-// ephemeral volumes. They get the object's namespace. A TenantWorkload's pod gets the apiVersion kPlacedPods, which no
-// manifest can have for a Pod: the operator will hold it to the region, so that its template need not. Kinds are told
-// by their group too, in any version. What is not there is not judged.
+// ephemeral volumes. They get the object's namespace and name. A TenantWorkload's pod gets the apiVersion kPlacedPods,
+// which no manifest can have for a Pod: the operator will hold it to the region, so that its template need not. Kinds
+// are told by their group too, in any version. What is not there is not judged.
 //
 // `object` has apiVersion and kind as texts, and a metadata that is an object if it is there. Returns the paths of
 // templates that are no objects, and so cannot be judged.

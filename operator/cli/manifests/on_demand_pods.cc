@@ -13,6 +13,7 @@ namespace rempart::cli {
 
 void FindOnDemandPods(kube::View deployment, std::vector<OnDemandPod>& pods) {
   constexpr std::size_t kMaxPods = 500, kMaxImage = 512;
+  constexpr std::string_view kOwnImage = "the image";
   struct Known {
     std::string_view setting, image;  // the flag or variable, and a part of its value
     const char* purpose;
@@ -22,6 +23,8 @@ void FindOnDemandPods(kube::View deployment, std::vector<OnDemandPod>& pods) {
       {"--executor-image", "argoexec", "the executor of Argo Workflows, in each step"},
       {"-entrypoint-image", "entrypoint", "Tekton's entrypoint, in each task"},
       {"IMPORTER_IMAGE", "cdi-importer", "CDI's importer, for each DataVolume"},
+      {"OPERATOR_IMAGE_NAME", "cloudnative-pg", "CloudNativePG's bootstrap container, in each database pod"},
+      {kOwnImage, "", "Velero's restore helper, in each pod whose files it restores"},
   });
   const std::string ns = fmt::format("{}/", deployment["metadata"]["namespace"].Str());
   const auto add = [&](std::string_view name, std::string_view image) {
@@ -35,6 +38,9 @@ void FindOnDemandPods(kube::View deployment, std::vector<OnDemandPod>& pods) {
   };
   deployment["spec"]["template"]["spec"]["containers"].ForEachElement([&](kube::View container) {
     container["env"].ForEachElement([&](kube::View variable) { add(variable["name"].Str(), variable["value"].Str()); });
+    bool is_velero = false;
+    container["command"].ForEachElement([&](kube::View word) { is_velero = is_velero || word.Str() == "/velero"; });
+    if (is_velero) add(kOwnImage, container["image"].Str());
     std::string_view before;
     for (const char* list : {"command", "args"}) {
       container[list].ForEachElement([&](kube::View argument) {

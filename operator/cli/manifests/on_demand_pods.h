@@ -1,4 +1,5 @@
-// Pods that a controller starts in tenants' namespaces only at times, so that an audit finds none. Pure; any thread.
+// Pods and containers that a controller adds in tenants' namespaces only at times, so that an audit finds none. Pure;
+// any thread.
 #pragma once
 
 #include <string>

@@ -243,10 +243,13 @@ std::vector<ClauseRow> ClauseRows(const checks::RegionView& region, const checks
 
 void WriteRegionVerdict(const checks::RegionView& region, const checks::Verdicts& verdicts, ReportPage& page) {
   const auto problem = RegionProblem(region, verdicts, page);
-  page.Verdict(!problem,
-               problem.value_or(page.Say("The rules are enforced, and nothing violates them.",
-                                         "Les règles sont appliquées, et rien ne les enfreint.")),
-               region.status.ready ? region.status.ready->message : "");
+  const bool waives = std::ranges::any_of(region.status.exceptions, [](const auto& one) { return one.count > 0; });
+  const std::string green =
+      waives ? page.Say("The rules are enforced. Only objects with an exception violate them.",
+                        "Les règles sont appliquées. Seuls des objets sous exception les enfreignent.")
+             : page.Say("The rules are enforced, and nothing violates them.",
+                        "Les règles sont appliquées, et rien ne les enfreint.");
+  page.Verdict(!problem, problem.value_or(green), region.status.ready ? region.status.ready->message : "");
 }
 
 void WriteChecks(const checks::Verdicts& verdicts, ReportPage& page) {

@@ -93,6 +93,7 @@ class Writer {
     WriteRegionMap(region, page_);
     WriteClauses(region, verdicts, "clauses-" + status.name, page_);
     Violations(status);
+    WriteExceptions(status, "", settings_.now, page_);
     WritePlatform(region, regions_, page_);
     Sustainability(region);
     WriteAccess(region, "access-" + status.name, settings_.now, page_);

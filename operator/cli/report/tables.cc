@@ -57,6 +57,26 @@ void WriteDestructions(const std::vector<const checks::DestructionFacts*>& destr
              rows);
 }
 
+void WriteExceptions(const checks::RegionStatus& region, const std::string& ns, WallTime now, ReportPage& page) {
+  std::vector<Row> rows;
+  for (const checks::RegionStatus::Exception& one : region.exceptions) {
+    if (!ns.empty() && one.ns != ns) continue;
+    const std::string objects =
+        fmt::format("{}{}{}", one.count, one.objects.empty() ? "" : ": ", fmt::join(one.objects, ", "));
+    rows.push_back({one.name, one.rule, one.Scope(), one.reason, ReportTime(one.until),
+                    one.until > now ? objects : page.Say("ended", "terminée")});
+  }
+  if (rows.empty()) return;
+  page.Section("Exceptions");
+  page.Table({page.Say("Name", "Nom"), page.Say("Waived rule", "Règle levée"), page.Say("For", "Pour"),
+              page.Say("Reason", "Motif"), page.Say("Until", "Jusqu'au"),
+              page.Say("Objects that need it", "Objets qui en dépendent")},
+             rows);
+  page.Note(
+      page.Say("A tenant chooses its objects' names, so an exception trusts its whole namespace.",
+               "Un locataire choisit le nom de ses objets : une exception fait confiance à tout son espace de noms."));
+}
+
 void WriteSustainability(const std::vector<checks::SiteFacts>& sites, const std::set<std::string>& nodes, WallTime now,
                          ReportPage& page) {
   std::map<Row, std::set<std::string>> nodes_by_row;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "operator/checks/facts/facts.h"
+#include "operator/checks/facts/region_status.h"
 #include "operator/cli/report/report_page.h"
 
 namespace rempart::cli {
@@ -19,6 +20,8 @@ std::string CountsText(const std::map<std::string, std::int64_t>& counts);
 void WriteWorkloads(const std::vector<const checks::WorkloadFacts*>& workloads, ReportPage& page);
 void WriteKeys(const std::vector<const checks::KeyFacts*>& keys, ReportPage& page);
 void WriteDestructions(const std::vector<const checks::DestructionFacts*>& destructions, ReportPage& page);
+// `ns`: only that namespace's; "" for all.
+void WriteExceptions(const checks::RegionStatus& region, const std::string& ns, WallTime now, ReportPage& page);
 // The figures that valid attestations of these nodes declare, one row for each site.
 void WriteSustainability(const std::vector<checks::SiteFacts>& sites, const std::set<std::string>& nodes, WallTime now,
                          ReportPage& page);

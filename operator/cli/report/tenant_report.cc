@@ -121,6 +121,7 @@ std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, 
     const checks::Context in(*region, settings.language, settings.now);
     WriteTenantsRegion(in, page);
     WriteTenantsViolations(ns, in, page);
+    WriteExceptions(region->status, ns, settings.now, page);
   } else if (facts.WasRead(api::kRegions)) {
     page.Verdict(false, page.Say("No region governs the namespace.", "Aucune région ne gouverne l'espace de noms."),
                  "");

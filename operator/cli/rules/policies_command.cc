@@ -58,7 +58,7 @@ CommandResult Policies(const PoliciesArguments& arguments, const PoliciesDeps& d
   if (arguments.as_files) return AsFiles(*regions, places, *nodes, context);
   const auto mutates = deps.mutates();
   if (!mutates) return Unusable(mutates.error().message);
-  const Json list = ListPolicies(*regions, *nodes, places, context, *mutates, deps.governed);
+  const Json list = ListPolicies(*regions, *nodes, places, context, *mutates, deps.current);
   CommandResult result{(arguments.format == "yaml" ? manifest::YamlBlock(list) : list.dump(2)) + "\n", "", 0};
   for (const std::string& unknown : UnknownPlaces(*regions, places)) result.error += "skipped: " + unknown + "\n";
   for (const api::SovereignRegion& region : *regions) {

@@ -36,7 +36,7 @@ struct PoliciesDeps {
   std::function<Result<std::vector<api::HostingProfile>>(const std::vector<api::SovereignRegion>&)> profiles;
   std::function<Result<bool>()> openshift = [] { return false; };
   std::function<Result<bool>()> mutates;  // serves MutatingAdmissionPolicy in v1
-  GovernedNamespaces governed{};
+  CurrentState current{};
 };
 // Exit code 2 where the cluster cannot be read, and for what could be harmful: static policies that nobody said the
 // operator's name for would refuse the operator itself where it has another, and nobody can take them away through the

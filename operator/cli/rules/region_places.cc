@@ -24,7 +24,8 @@ RegionPlaces PlacesOfRegions(const std::vector<api::SovereignRegion>& regions,
 }
 
 rules::PolicyContext ContextOf(const api::SovereignRegion& region, const RegionPlaces& places,
-                               rules::PolicyContext context) {
+                               rules::PolicyContext context, std::optional<WallTime> now) {
+  if (now) context.rules.exceptions = api::ActiveExceptions(region.exceptions, *now);
   if (const auto its = places.find(region.meta.key.name); its != places.end()) context.rules.places = its->second;
   return context;
 }

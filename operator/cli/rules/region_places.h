@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,9 +23,9 @@ RegionPlaces PlacesOfRegions(const std::vector<api::SovereignRegion>& regions,
 // By a region's name, of those whose parameters can be read: the names of its nodes.
 using QualifiedNodes = std::map<std::string, std::vector<std::string>, std::less<>>;
 
-// The context with the places of this region, where it has any there.
+// The context with the places of this region, where it has any there. Without `now`, no exception applies.
 rules::PolicyContext ContextOf(const api::SovereignRegion& region, const RegionPlaces& places,
-                               rules::PolicyContext context);
+                               rules::PolicyContext context, std::optional<WallTime> now = {});
 
 // Whether another of the regions has nodes (RuleContext::other_regions). One of which that is not known may have some.
 bool OthersHaveNodes(const api::SovereignRegion& region, const std::vector<api::SovereignRegion>& regions,

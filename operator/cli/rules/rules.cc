@@ -262,12 +262,13 @@ std::vector<std::string> ReleasedDigestsIn(const Json& parameters) {
 
 Json ListPolicies(const std::vector<api::SovereignRegion>& regions, const QualifiedNodes& nodes,
                   const RegionPlaces& places, const rules::PolicyContext& context, bool mutates,
-                  const GovernedNamespaces& governed) {
+                  const CurrentState& current) {
   Json items = Json::array();
   for (api::SovereignRegion region : regions) {
-    rules::PolicyContext its_context = ContextOf(region, places, context);
+    rules::PolicyContext its_context = ContextOf(region, places, context, current.now);
     its_context.rules.other_regions = OthersHaveNodes(region, regions, nodes);
-    if (governed) its_context.governed = governed(region.meta.key.name);
+    if (current.governed) its_context.governed = current.governed(region.meta.key.name);
+    if (current.parameters) its_context.parameters = current.parameters(region.meta.key.name);
     region.meta.uid.clear();  // an annotation would name it
     if (const auto its = nodes.find(region.meta.key.name); its != nodes.end())
       items.push_back(rules::ParametersOf(region, its->second));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include "operator/api/sovereign_region.h"
 #include "operator/cli/manifests/check.h"
@@ -24,14 +25,18 @@ std::vector<std::string> NamespacesIn(const Json& parameters);
 // that rule.
 std::vector<std::string> ReleasedDigestsIn(const Json& parameters);
 
-// Returns a region's namespaces, if they can be read.
-using GovernedNamespaces = std::function<std::optional<std::vector<std::string>>(const std::string& region)>;
+// What the operator writes into a region's policies, as far as it can be read.
+struct CurrentState {
+  std::function<std::optional<std::vector<std::string>>(const std::string& region)> governed{};
+  std::function<std::shared_ptr<const Json>(const std::string& region)> parameters{};
+  std::optional<WallTime> now{};
+};
 // The policies, bindings and parameters that the operator keeps for these regions, as one List that kubectl takes,
 // without what only the server knows (uids). The parameters of a region whose nodes are not known are left out: without
 // nodes, they would let nothing be bound. `mutates`: the server serves MutatingAdmissionPolicy in v1.
 Json ListPolicies(const std::vector<api::SovereignRegion>& regions, const QualifiedNodes& nodes,
                   const RegionPlaces& places, const rules::PolicyContext& context, bool mutates,
-                  const GovernedNamespaces& governed = {});
+                  const CurrentState& current = {});
 
 // What the API server writes into objects that name no class, since the cluster has a default one; "" where it has
 // none.

@@ -36,6 +36,9 @@ StaticPolicies StaticPoliciesOf(const std::vector<api::SovereignRegion>& regions
           Printable(fmt::format("region {}: its spec cannot be used: {}", name, region.invalid), 1000));
       continue;
     }
+    if (!region.exceptions.empty())
+      made.left_out.push_back(fmt::format(
+          "region {}: spec.exceptions: a file cannot end them, so these policies deny what they waive", name));
     region.meta.uid.clear();  // no owner: the files outlive the region
     Json parameters = rules::ParametersOf(region, {});
     parameters["spec"].erase("nodes");

@@ -213,6 +213,19 @@ void Violations(const RegionStatus& region, Lines& page, WallTime now) {
   for (const auto& rule : region.by_rule) page.Rule(rule, widest);
 }
 
+void ExceptionsAndDenials(const RegionStatus& region, Lines& page, WallTime now) {
+  std::string_view label = "exceptions";
+  for (const auto& one : region.exceptions)
+    page.Line(std::exchange(label, ""),
+              fmt::format("{}: {} for {}, {} {} ({})", one.name, one.rule, one.Scope(),
+                          one.until > now ? "until" : "ended at", FormatTime(one.until), one.reason));
+  if (const auto& ending = region.exceptions_ending; ending && ending->status == "True") page.Line("", ending->message);
+  label = "denied pods";
+  for (const auto& one : region.denied) page.Line(std::exchange(label, ""), DescribeDenial(one));
+  if (region.denied_count > region.denied.size())
+    page.Line("", fmt::format("and {} more workloads", region.denied_count - region.denied.size()));
+}
+
 void Namespaces(const RegionStatus& region, Lines& page) {
   if (!region.governed && !region.in_no_region) return;
   page.Line("namespaces", fmt::format("{} governed", Number(region.governed)));
@@ -252,6 +265,9 @@ nlohmann::ordered_json RegionJson(const RegionStatus& region, const checks::Verd
   OrderedJson mislabelled = OrderedJson::array();
   for (const auto& [name, label] : region.mislabelled)
     mislabelled.push_back(OrderedJson{{"name", name}, {"region", label}});
+  OrderedJson denied = OrderedJson::array();
+  for (const auto& one : region.denied)
+    denied.push_back(OrderedJson{{"workload", one.workload}, {"rule", one.rule}, {"message", one.message}});
   // An outdated zero would pass a pipeline's check.
   const auto violations = region.audit_outdated && region.violations == 0U ? std::nullopt : region.violations;
   return {{"name", region.name},
@@ -287,6 +303,9 @@ nlohmann::ordered_json RegionJson(const RegionStatus& region, const checks::Verd
             {"inNoRegion", NumberJson(region.in_no_region)},
             {"namesInNoRegion", region.names_in_no_region},
             {"mislabelled", mislabelled}}},
+          {"exceptions", ExceptionsJson(region)},
+          {"exceptionsEnding", ConditionJson(region.exceptions_ending)},
+          {"deniedWorkloads", {{"count", region.denied_count}, {"first", denied}}},
           {"heldNodes", region.held_nodes},
           {"pause", region.paused_until.empty()
                         ? OrderedJson()
@@ -298,6 +317,25 @@ nlohmann::ordered_json RegionJson(const RegionStatus& region, const checks::Verd
 
 }  // namespace
 
+std::string DescribeDenial(const RegionStatus::DeniedWorkload& denied) {
+  return fmt::format("{}: {}{}", denied.workload, denied.message.contains(denied.rule) ? "" : denied.rule + " ",
+                     denied.message);
+}
+
+nlohmann::ordered_json ExceptionsJson(const RegionStatus& region) {
+  auto list = nlohmann::ordered_json::array();
+  for (const auto& one : region.exceptions)
+    list.push_back({{"name", one.name},
+                    {"rule", one.rule},
+                    {"namespace", one.ns},
+                    {"workload", one.workload},
+                    {"reason", one.reason},
+                    {"until", FormatTime(one.until)},
+                    {"count", one.count},
+                    {"objects", one.objects}});
+  return list;
+}
+
 std::string StatusTable(const std::vector<RegionStatus>& regions, const Page& where, WallTime now,
                         const RegionVerdicts& verdicts) {
   Lines page(where);
@@ -308,6 +346,7 @@ std::string StatusTable(const std::vector<RegionStatus>& regions, const Page& wh
     Nodes(region, page);
     Gate(region, page, now);
     Violations(region, page, now);
+    ExceptionsAndDenials(region, page, now);
     Namespaces(region, page);
     page.Line("workloads", Number(region.workloads));
     if (region.expiring && region.expiring->reason != "NoAuthorities")

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <vector>
 
 #include "operator/checks/facts/encryption_text.h"
+#include "operator/cli/status/status.h"
 #include "operator/cli/status/status_text.h"
 
 namespace rempart::cli {
@@ -101,6 +103,14 @@ std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& v
         what += fmt::format(" {} has the label rempart.dev/region={}.", name, label);
     add(what, NextCommand(*cause, region));
   }
+  constexpr std::size_t kDenialsShown = 5;
+  for (const auto& one : region.denied | std::views::take(kDenialsShown))
+    add("Pods are denied for " + DescribeDenial(one), "kubectl rempart explain rule " + one.rule);
+  if (region.denied_count > std::min(region.denied.size(), kDenialsShown))
+    add(fmt::format("In all, the pods of {} workloads are denied.", region.denied_count),
+        "kubectl rempart status " + region.name + " --all");
+  if (const auto& ending = region.exceptions_ending; ending && ending->status == "True")
+    add("The " + ending->message + ".", "kubectl rempart exception list " + region.name);
   if (region.there && region.enforcement != "Enforce")
     add(region.enforcement + " mode denies nothing.", "kubectl rempart enforce " + region.name);
   return text.empty() ? "" : "\nNeeds attention:\n" + text;
@@ -115,6 +125,13 @@ std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdi
   const std::string audit =
       fmt::format("{} violations in {} objects", Number(region.violations), Number(region.audited));
   text += SummaryLine("audit", region.IsAudited() ? audit : "incomplete, or not audited yet", page);
+  if (!region.exceptions.empty()) {
+    std::vector<std::string> all;
+    all.reserve(region.exceptions.size());
+    for (const auto& one : region.exceptions)
+      all.push_back(fmt::format("{} for {} until {}", one.rule, one.Scope(), FormatTime(one.until)));
+    text += SummaryLine("exceptions", checks::Examples(all), page);
+  }
   for (const std::string& sentence : checks::VerdictOf(verdicts, "key-service").left_out())
     text += SummaryLine("note", sentence, page);
   return text;

@@ -24,6 +24,7 @@
 #include "operator/perimeter/nodes/region_plan.h"
 #include "operator/perimeter/qualification/memory.h"
 #include "operator/workload/controllers.h"
+#include "operator/workload/denied_workloads.h"
 #include "src/base/encoding.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
@@ -76,12 +77,15 @@ class OperatorApp {
         checks_(services_, gate_.identity(), {options.check_interval, options.audit_interval}),
         own_pods_(services_, gate_.identity()),
         workloads_(services_, qualification_, MakeSupplies()),
+        denied_workloads_(services_, gate_.identity()),
         airlocks_(
             services_, releases_, workloads_.wake(),
             [this](const api::Airlock& airlock) { return OpenRegistry(airlock); }, MeansOutside()),
         support_(services_, gate_.identity()) {
     caches_.AddTo(watches_);
     if (!options.dry_run) AddChecksToRegions();
+    nodes_.regions().AskDeniedWorkloads(
+        [this](const std::string& region) { return denied_workloads_.StatusOf(region); });
     if (keys_) gate_.KeepKeyProtection();
     gate_.SetReleaseSource([this](const std::string& region) { return airlocks_.AdmissionOf(region); });
   }
@@ -252,6 +256,7 @@ class OperatorApp {
   perimeter::OwnPodsController own_pods_;
   airlock::Memory releases_;
   workload::WorkloadControllers workloads_;
+  workload::DeniedWorkloads denied_workloads_;
   airlock::AirlockControllers airlocks_;
   support::SupportController support_;
 };

@@ -9,6 +9,7 @@
 #include "operator/cli/common/completion.h"
 #include "operator/cli/emergency/emergency_commands.h"
 #include "operator/cli/enforce/enforce_command.h"
+#include "operator/cli/exception/exception_command.h"
 #include "operator/cli/identity/identity_command.h"
 #include "operator/cli/keys/export_command.h"
 #include "operator/cli/keys/key_command.h"
@@ -38,6 +39,8 @@ int main(int argc, char** argv) {
   add(AddInitCommand, RunInitCommand);
   add(AddEnforceCommand, RunEnforceCommand);
   add(AddEmergencyCommands, RunEmergencyCommand);
+  tree.AddGroup("exception", "Waive one rule for a workload or a namespace, with a reason and an end");
+  add(AddExceptionCommands, RunExceptionCommand, "exception");
   tree.AddGroup("explain", "Explain why a node qualifies or not, or what a rule requires");
   add(AddExplainNodeCommand, RunExplainNodeCommand, "explain");
   add(AddExplainRuleCommand, RunExplainRuleCommand, "explain");

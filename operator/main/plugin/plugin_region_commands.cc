@@ -85,6 +85,7 @@ CheckDeps MakeCheckDeps(PluginContext& context) {
   deps.make_judge = cli::JudgeBy;
   deps.rules = cli::RuleTexts;
   deps.version = VersionText();
+  deps.now = context.clock().Now();
   return deps;
 }
 
@@ -204,10 +205,16 @@ CommandResult RunPoliciesCommand(const PoliciesArguments& arguments, PluginConte
     return ProfilesAtHand(cluster.api(), regions);
   };
   deps.openshift = [&] { return kube::IsServed(cluster.api(), rules::kSecurityContextConstraints, {}); };
-  deps.governed = [&](const std::string& region) -> std::optional<std::vector<std::string>> {
+  deps.current.governed = [&](const std::string& region) -> std::optional<std::vector<std::string>> {
     const auto membership = audit::ReadMembership(cluster.api());
     const auto target = membership ? audit::FindTarget(*membership, region) : Fail(membership.error());
     return target ? std::optional(target->namespaces.governed) : std::nullopt;
+  };
+  deps.current.now = context.clock().Now();
+  deps.current.parameters = [&](const std::string& region) -> std::shared_ptr<const Json> {
+    const auto reply = cluster.api().Get(api::kPerimeterParameters, {"", region}, {});
+    auto parameters = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+    return parameters ? std::make_shared<const Json>(*std::move(parameters)) : nullptr;
   };
   deps.mutates = [&]() -> Result<bool> { return kube::IsServed(cluster.api(), api::kMutatingPolicies, {}); };
   return Policies(arguments, deps);

@@ -43,6 +43,15 @@ Auditor::Auditor(cache::Caches& caches, kube::Api& api, Clock& clock, Metrics& m
   caches.pods.ForwardTo(pods_);
 }
 
+void Auditor::PreparePodAudit(const std::stop_token& stop) {
+  for (const auto& region : caches_.regions.List()) {
+    if (!perimeter::SpecProblem(*region).empty()) continue;
+    auto rules = CurrentRules(region, stop);
+    if (!rules) return;  // the first audit lists the pods itself
+    pods_.Prepare(*std::move(rules));
+  }
+}
+
 Result<kube::Outcome> Auditor::Reconcile(kube::ReconcileContext& context) {
   const std::string& name = context.key().name;
   const auto region = caches_.regions.Get(context.key());
@@ -55,13 +64,17 @@ Result<kube::Outcome> Auditor::Reconcile(kube::ReconcileContext& context) {
   if (!rules) return Fail(Error(rules.error()));
   AuditInputs inputs{region->meta.uid, region->meta.generation,
                      DigestOfNames(rules->setup.qualified_nodes) + DigestOfNames(rules->setup.released),
-                     DigestOfNames(rules->governed)};
+                     DigestOfNames(rules->governed), rules->setup.context.rules.exceptions.size()};
+  // No event tells of an exception's end.
+  const auto requeue = [&, end = api::FirstEnd(rules->setup.context.rules.exceptions)](Duration after) {
+    return kube::Outcome::Requeue(end ? std::clamp<Duration>(*end - clock_.Now(), Duration::zero(), after) : after);
+  };
   const auto memory = FindMemory(name, true);
   const Duration wait = memory->last ? DueAt(*memory->last, inputs, interval_) - clock_.Mono() : Duration::zero();
   if (wait > Duration::zero()) {
     // ReconcilePods may have followed a change that was reverted since, and for which no audit is due.
     if (memory->last && memory->last->of == inputs) enqueue_.pods(name);
-    return kube::Outcome::Requeue(wait);
+    return requeue(wait);
   }
   const Namespaces namespaces(rules->governed.begin(), rules->governed.end());
 
@@ -95,7 +108,7 @@ Result<kube::Outcome> Auditor::Reconcile(kube::ReconcileContext& context) {
   SyncReports(kClusterReports, *region, tally, of_cluster ? Namespaces{""} : Namespaces{}, std::move(cluster_reports),
               context.stop());
   log::Debug("audited", {{"region", name}, {"objects", summary.objects}, {"violations", summary.violations}});
-  return kube::Outcome::Requeue(interval_);
+  return requeue(interval_);
 }
 
 Result<kube::Outcome> Auditor::ReconcilePods(kube::ReconcileContext& context) {
@@ -124,6 +137,7 @@ Result<AuditRules> Auditor::CurrentRules(const cache::RegionPtr& region, std::st
   const std::string& name = region->meta.key.name;
   auto identity = identity_.Get(*region, caches_, std::move(stop));
   if (!identity) return Fail(std::move(identity.error()));
+  identity->rules.exceptions = api::ActiveExceptions(region->exceptions, clock_.Now());
   const auto namespaces = caches_.namespaces.List();
   AuditRules rules{
       .region = region,

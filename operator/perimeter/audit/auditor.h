@@ -46,6 +46,8 @@ class Auditor {
   void SetReleaseSource(std::function<std::vector<std::string>(const std::string& region)> released) {
     released_ = std::move(released);
   }
+  // Call it when the other caches have synced, before the pod watch starts. See PodAudit::Prepare.
+  void PreparePodAudit(const std::stop_token& stop);
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
   // Publishes the pods' current results with the last audit of the other kinds. It writes no reports.
   Result<kube::Outcome> ReconcilePods(kube::ReconcileContext& context);

@@ -38,6 +38,8 @@ AuditControllers::AuditControllers(const cache::Services& services, perimeter::G
   const kube::Waker audit = services.AddController("audit", auditor_, {.many_keys = true, .dry_runs = false});
   EnqueueAuditsOnChange(services.caches, audit);
   services.signals.releases.AddListener([audit](const std::string& region) { audit.Now({"", region}); });
+  if (interval > Duration::zero() && !services.dry_run)
+    services.watches.StartLast(services.caches.pods, [this](const auto& stop) { auditor_.PreparePodAudit(stop); });
   auditor_.SetReleaseSource([&gate](const std::string& region) { return gate.ReleasedInto(region); });
 }
 

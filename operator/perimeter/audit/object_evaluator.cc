@@ -24,8 +24,10 @@ bool ObjectEvaluator::HasRulesFor(rules::Gate gate) const {
                              [gate](const rules::Rule& rule) { return rule.gate == gate && !rule.needs_request; });
 }
 
-std::vector<rules::Violation> ObjectEvaluator::Evaluate(rules::Gate gate, const Json& object) const {
-  auto violations = rules::Judge(rules_, language_, parameters_, {.gate = gate, .object = &object});
+std::vector<rules::Violation> ObjectEvaluator::Evaluate(rules::Gate gate, const Json& object,
+                                                        std::set<std::string>* used_exceptions) const {
+  auto violations = rules::Judge(rules_, language_, parameters_,
+                                 {.gate = gate, .object = &object, .used_exceptions = used_exceptions});
   if (gate != rules::Gate::kPods) return violations;
   std::ranges::move(rules::EvaluatePodSecurity(pod_security_, language_, object), std::back_inserter(violations));
   if (selector_is_added_ && !without_added_selector_.contains(TextView(ValueAt(object, {"metadata", "namespace"}))) &&

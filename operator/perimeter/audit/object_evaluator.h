@@ -38,7 +38,9 @@ class ObjectEvaluator {
   // Whether the policy has a rule that needs no request.
   bool HasRulesFor(rules::Gate gate) const;
   // Pods are also evaluated against the region's Pod Security level, which Enforce mode applies to their replacements.
-  std::vector<rules::Violation> Evaluate(rules::Gate gate, const Json& object) const;
+  // `used_exceptions`: see rules::Case.
+  std::vector<rules::Violation> Evaluate(rules::Gate gate, const Json& object,
+                                         std::set<std::string>* used_exceptions = nullptr) const;
   // Call it before PersistentVolumes are evaluated: RP-413 compares them with their class.
   void RecordStorageClass(const Json& storage_class);
 

@@ -79,9 +79,12 @@ void RefreshStatus(kube::Api& api, const Membership& membership, Json& object, b
   perimeter::MarkOutdatedAudit(perimeter::AuditScope(target->region->meta, target->namespaces.governed), status);
   const Json& audit = ValueAt(status, {"audit"});
   const auto audited = ParseTime(MemberText(audit, "lastJudged"));
-  if (!evaluate || (audited && *audited + kMaxAuditAge > now && !audit.contains("outdated"))) return;
+  const auto exception_ends = api::FirstEnd(api::ActiveExceptions(target->region->exceptions, audited.value_or(now)));
+  const bool is_current = audited && *audited + kMaxAuditAge > now && !audit.contains("outdated") &&
+                          (!exception_ends || *exception_ends > now);
+  if (!evaluate || is_current) return;
   // If this fails, the operator's audit is shown, with its age or as outdated.
-  const auto setup = ReadSetup(api, membership, *target);
+  const auto setup = ReadSetup(api, membership, *target, now);
   if (!setup) return;
   const auto summary = AuditNow(api, *target, *setup, Coverage::kPeriodic, {}, now);
   if (summary && summary->left_out.empty()) perimeter::AddAudit(*summary, status);
@@ -116,9 +119,10 @@ Result<AuditTarget> FindTarget(const Membership& membership, const std::string& 
   return target;
 }
 
-Result<AuditSetup> ReadSetup(kube::Api& api, const Membership& membership, const AuditTarget& target) {
+Result<AuditSetup> ReadSetup(kube::Api& api, const Membership& membership, const AuditTarget& target, WallTime now) {
   const api::SovereignRegion& region = *target.region;
   AuditSetup setup{.context = target.context, .without_added_selector = WithoutAddedSelector(membership.namespaces)};
+  setup.context.rules.exceptions = api::ActiveExceptions(region.exceptions, now);
   Status read = ReadNodesInto(api, region.meta.key.name, setup);
   if (read) read = ReadPlacesInto(api, region, setup);
   if (read) read = ReadBalancersInto(api, membership, region, setup);

@@ -26,7 +26,7 @@ struct AuditTarget {
 // Errors: kNotFound; kInvalid if its spec cannot be used.
 Result<AuditTarget> FindTarget(const Membership& membership, const std::string& region);
 
-Result<AuditSetup> ReadSetup(kube::Api& api, const Membership& membership, const AuditTarget& target);
+Result<AuditSetup> ReadSetup(kube::Api& api, const Membership& membership, const AuditTarget& target, WallTime now);
 
 // `observer` may be empty.
 Result<perimeter::AuditSummary> AuditNow(kube::Api& api, const AuditTarget& target, const AuditSetup& setup,

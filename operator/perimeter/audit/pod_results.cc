@@ -69,10 +69,13 @@ std::optional<EvaluatedPod> EvaluatePod(const ObjectEvaluator& evaluator, kube::
   ForEachEvaluatedMetadata(
       pod, [&](std::string_view key, kube::View value) { object["metadata"][std::string(key)] = JsonOf(value); });
   const auto text = [&](const char* key) { return std::string(pod["metadata"][key].Str()); };
+  std::set<std::string> exceptions;
+  auto violations = evaluator.Evaluate(rules::Gate::kPods, object, &exceptions);
   return EvaluatedPod{.pod = {"v1", "Pod", text("namespace"), text("name"), text("uid")},
                       .content = ContentOf(pod),
                       .node = HashNode(pod["spec"]["nodeName"].Str()),
-                      .violations = evaluator.Evaluate(rules::Gate::kPods, object)};
+                      .violations = std::move(violations),
+                      .exceptions = std::move(exceptions)};
 }
 
 void PodResults::SetRules(AuditRules rules) {
@@ -94,6 +97,12 @@ void PodResults::SetRules(AuditRules rules) {
   if (!same) MarkAllStale();
   rules_ = std::move(rules);
   evaluator_ = std::make_shared<const ObjectEvaluator>(*rules_.region, rules_.setup, rules_.governed);
+}
+
+void PodResults::SetFirstRules(AuditRules rules) {
+  SetRules(std::move(rules));
+  for (auto& [name, ns] : namespaces_) ns.stale = false;
+  keep_findings_ = true;  // whether the cluster serves reports is not known yet
 }
 
 // Of the rules on pods, only RP-101 looks up a node, and only the pod's own.
@@ -209,9 +218,9 @@ bool PodResults::Put(NamespacePods& ns, const EvaluatedPod& pod, bool from_watch
   *entry = {
       .id = id, .content = pod.content, .node = pod.node, .listed = true, .relisted = from_watch || entry->relisted};
   const auto before = TakeViolations(ns, id);
-  if (pod.violations.empty()) return before.has_value();
+  if (pod.violations.empty() && pod.exceptions.empty()) return before.has_value();
   const ViolatingPod& after = ns.violating[id] = AddViolations(ns, pod);
-  return !before || before->by_rule != after.by_rule;
+  return !before || before->by_rule != after.by_rule || before->exceptions != after.exceptions;
 }
 
 PodResults::ViolatingPod PodResults::AddViolations(NamespacePods& ns, const EvaluatedPod& pod) {
@@ -226,6 +235,7 @@ PodResults::ViolatingPod PodResults::AddViolations(NamespacePods& ns, const Eval
     ++findings_;
   }
   violating.by_rule.assign(by_rule.begin(), by_rule.end());
+  violating.exceptions.assign(pod.exceptions.begin(), pod.exceptions.end());
   return violating;
 }
 
@@ -254,6 +264,8 @@ void PodResults::AddTo(perimeter::AuditSummary& summary) const {
     summary.objects += ns.pods.size();
     summary.violations += ns.violations;
     for (const ViolatingPod* pod : SortedByName(ns.violating)) {
+      for (const auto& exception : pod->exceptions)
+        summary.waived[exception].Add(fmt::format("Pod {}/{}", name, pod->name));
       for (const auto& [rule, count] : pod->by_rule) {
         summary.by_rule[rule] += count;
         if (auto& names = named[rule]; names.size() < kMaxNamed)
@@ -273,7 +285,8 @@ void PodResults::AddTo(std::string_view ns, NamespaceTally& tally) const {
   if (found == namespaces_.end()) return;
   const NamespacePods& pods = found->second;
   tally.objects += pods.pods.size();
-  tally.clean += pods.pods.size() - pods.violating.size();
+  tally.clean += pods.pods.size();
+  for (const auto& [id, pod] : pods.violating) tally.clean -= pod.by_rule.empty() ? 0 : 1;
   tally.violations += pods.violations;
   for (const ViolatingPod* pod : SortedByName(pods.violating))
     for (const Finding& finding : pod->findings)

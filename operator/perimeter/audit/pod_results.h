@@ -36,6 +36,7 @@ struct EvaluatedPod {
   std::uint64_t content = 0;  // a digest of what the rules can read
   std::uint32_t node = 0;     // a hash of spec.nodeName
   std::vector<rules::Violation> violations;
+  std::set<std::string> exceptions{};  // that waive other violations
 };
 // Returns nullopt for a pod that has ended, since nothing can be done about it. Any thread.
 std::optional<EvaluatedPod> EvaluatePod(const ObjectEvaluator& evaluator, kube::View pod);
@@ -44,6 +45,8 @@ class PodResults {
  public:
   // Marks the namespaces stale whose results may change. Not during a listing.
   void SetRules(AuditRules rules);
+  // Like SetRules, before the watch's first list: that list has every pod, so no namespace is stale.
+  void SetFirstRules(AuditRules rules);
   // Whether to keep messages for reports. Marks the namespaces stale that lack messages for which there is room now.
   void KeepFindings(bool keep);
   void MarkAllStale();
@@ -76,10 +79,11 @@ class PodResults {
     std::uint32_t node = 0;
     bool listed = false, relisted = false;  // seen since BeginListing, and since BeginRelist
   };
-  struct ViolatingPod {
+  struct ViolatingPod {  // also one whose violations are all waived
     std::string name;
     std::vector<std::pair<api::InternedText, std::size_t>> by_rule;
     std::vector<Finding> findings;  // as many as there is room for
+    std::vector<api::InternedText> exceptions;
   };
   struct NamespacePods {
     std::vector<Pod> pods;                            // sorted by id

@@ -11,14 +11,15 @@ constexpr int kNamespaceAuditsAnInterval = 5;  // at most
 
 bool OnlyNamespacesDiffer(const AuditInputs& before, const AuditInputs& now) {
   return before.namespaces != now.namespaces && before.uid == now.uid && before.generation == now.generation &&
-         before.nodes == now.nodes;
+         before.nodes == now.nodes && before.exceptions == now.exceptions;
 }
 
 }  // namespace
 
 MonoTime DueAt(const LastAudit& last, const AuditInputs& now, Duration interval) {
   if (last.of == now) return last.done + interval;
-  if (last.of.uid != now.uid || last.of.generation != now.generation) return last.done;
+  if (last.of.uid != now.uid || last.of.generation != now.generation || last.of.exceptions != now.exceptions)
+    return last.done;
   const MonoTime soon = last.done + std::min(interval, kMinGap);
   if (!last.for_namespaces || !OnlyNamespacesDiffer(last.of, now)) return soon;
   return std::max(soon, *last.for_namespaces + interval / kNamespaceAuditsAnInterval);

@@ -2,6 +2,7 @@
 // turn. Pure; any thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,8 +15,9 @@ namespace rempart::audit {
 struct AuditInputs {
   std::string uid;  // the region's
   std::int64_t generation = 0;
-  std::string nodes;       // digests of the names of those that qualify, and of the images that airlocks released
-  std::string namespaces;  // a digest of the names of those that the region governs
+  std::string nodes;           // digests of the names of those that qualify, and of the images that airlocks released
+  std::string namespaces;      // a digest of the names of those that the region governs
+  std::size_t exceptions = 0;  // how many have not ended
   bool operator==(const AuditInputs&) const = default;
 };
 
@@ -26,10 +28,10 @@ struct LastAudit {
   std::optional<MonoTime> for_namespaces;
 };
 
-// Not after the interval. The region's own change does not wait. Nodes come in crowds, and so do namespaces: ten
-// seconds after the last audit. But namespaces may come and go all day, one for each run of a pipeline: after an audit
-// that was theirs alone the next such one is a fifth of the interval away, so that a cluster is read five times as
-// often at most.
+// Not after the interval. The region's own change does not wait, nor does an exception's end. Nodes come in crowds, and
+// so do namespaces: ten seconds after the last audit. But namespaces may come and go all day, one for each run of a
+// pipeline: after an audit that was theirs alone the next such one is a fifth of the interval away, so that a cluster
+// is read five times as often at most.
 MonoTime DueAt(const LastAudit& last, const AuditInputs& now, Duration interval);
 
 // What to remember of an audit of `now`; `before`: of the one before, if any.

@@ -38,15 +38,19 @@ void Tally::Add(rules::Gate gate, const kube::Resource& resource, const Json& ob
   NamespaceTally& tally = by_namespace_[ns];
   ++objects_, ++tally.objects;
   const bool kept = ns.empty() ? keep_.of_cluster : keep_.of_namespaces;
-  const auto violations = evaluator_.Evaluate(gate, object);
+  std::set<std::string> exceptions;
+  const auto violations = evaluator_.Evaluate(gate, object, &exceptions);
+  const auto name_of_object = [&] {
+    return std::string(resource.kind) + " " + (ns.empty() ? "" : ns + "/") + PointerText(object, "/metadata/name");
+  };
+  for (const std::string& exception : exceptions) waived_[exception].Add(name_of_object());
   if (observer_) observer_(resource, object, violations);
   if (violations.empty()) ++tally.clean;
   violations_ += violations.size(), tally.violations += violations.size();
   for (const auto& violation : violations) {
     ++by_rule_[violation.rule];
     if (auto& named = objects_of_[violation.rule]; named.size() < kMaxNamed) {
-      std::string label =
-          std::string(resource.kind) + " " + (ns.empty() ? "" : ns + "/") + PointerText(object, "/metadata/name");
+      std::string label = name_of_object();
       if (named.empty() || named.back() != label) named.push_back(std::move(label));
     }
     if (!kept || tally.findings.size() == kMaxFindings || findings_ == kMaxAllFindings) continue;

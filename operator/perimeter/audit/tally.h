@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "operator/perimeter/audit/object_evaluator.h"
+#include "operator/perimeter/gate/audit_summary.h"
 #include "operator/rules/judge.h"
 #include "src/base/json.h"
 #include "src/kube/object.h"
@@ -62,6 +63,7 @@ class Tally {
   const std::map<std::string, std::vector<std::string>>& objects_of() const { return objects_of_; }
   // What belongs to the whole cluster is under "".
   const std::map<std::string, NamespaceTally>& by_namespace() const { return by_namespace_; }
+  const std::map<std::string, perimeter::WaivedObjects>& waived() const { return waived_; }  // by exception
   std::size_t objects() const { return objects_; }
   std::size_t violations() const { return violations_; }
 
@@ -72,6 +74,7 @@ class Tally {
   std::map<std::string, std::size_t> by_rule_;
   std::map<std::string, std::vector<std::string>> objects_of_;
   std::map<std::string, NamespaceTally> by_namespace_;
+  std::map<std::string, perimeter::WaivedObjects> waived_;
   std::size_t objects_ = 0, violations_ = 0, findings_ = 0;
 };
 

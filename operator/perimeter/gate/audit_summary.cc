@@ -19,6 +19,9 @@ void AddAudit(const AuditSummary& audit, Json& status) {
   if (!audit.left_out.empty()) status["audit"]["leftOut"] = CleanText(audit.left_out, kMaxLeftOut);
   if (!audit.judged_at.empty()) status["audit"]["lastJudged"] = audit.judged_at;
   if (!audit.scope.empty()) status["audit"]["scope"] = audit.scope;
+  for (const auto& [exception, objects] : audit.waived)
+    status["audit"]["waived"].push_back(
+        {{"exception", exception}, {"count", objects.count}, {"objects", objects.first}});
   Json& list = status["violations"] = Json::array();
   for (const auto& [rule, count] : audit.by_rule) {
     list.push_back({{"rule", rule}, {"count", count}});

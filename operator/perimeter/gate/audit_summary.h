@@ -6,6 +6,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "src/base/json.h"
@@ -13,14 +14,26 @@
 
 namespace rempart::perimeter {
 
+// The objects that violate a rule which an exception waives.
+struct WaivedObjects {
+  std::size_t count = 0;
+  std::vector<std::string> first{};  // "Pod acme/web"
+  void Add(std::string object) {
+    constexpr std::size_t kNamed = 3;
+    if (++count <= kNamed) first.push_back(std::move(object));
+  }
+  bool operator==(const WaivedObjects&) const = default;
+};
+
 struct AuditSummary {
   std::size_t objects = 0, violations = 0;
   std::map<std::string, std::size_t> by_rule;
   std::string left_out;  // what could not be read, and so may hide more; "" for nothing
   std::map<std::string, std::vector<std::string>>
-      objects_of{};         // by rule, the first that it is against: "Pod acme/web"
-  std::string judged_at{};  // as Kubernetes writes times
-  std::string scope{};      // see AuditScope
+      objects_of{};                               // by rule, the first that it is against: "Pod acme/web"
+  std::string judged_at{};                        // as Kubernetes writes times
+  std::string scope{};                            // see AuditScope
+  std::map<std::string, WaivedObjects> waived{};  // by exception
   bool operator==(const AuditSummary&) const = default;
 };
 

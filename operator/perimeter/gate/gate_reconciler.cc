@@ -94,8 +94,9 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
   const auto region = caches_.regions.Get(context.key());
   if (!region || (region->meta.deleting && !caches_.InUse(context.key().name))) return RemoveAll(context);
   if (!SpecProblem(*region).empty()) return kube::Outcome::AwaitChange();  // stays what the last good one asked for
-  const auto policy_context = identity_.Get(*region, caches_, context.stop());
+  auto policy_context = identity_.Get(*region, caches_, context.stop());
   if (!policy_context) return Fail(Error(policy_context.error()));
+  policy_context->rules.exceptions = api::ActiveExceptions(region->exceptions, clock_.Now());
 
   const std::string& name = region->meta.key.name;
   GateObservation observed{region, {}, caches_.GateOf(name), caches_.mutation_served()};
@@ -142,7 +143,11 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
   failures_.NoteGate(name, done, now);
   if (changed) wake_self_test_(name);
   if (!done) return Fail(std::move(done.error()));
-  return pruned ? kube::Outcome::Requeue(std::chrono::seconds(30)) : kube::Outcome::AwaitChange();
+  const auto end = api::FirstEnd(policy_context->rules.exceptions);
+  if (!pruned && !end) return kube::Outcome::AwaitChange();
+  // Also in between, in case the clock is set.
+  const Duration longest = pruned ? std::chrono::seconds(30) : std::chrono::minutes(10);
+  return kube::Outcome::Requeue(end ? std::clamp<Duration>(*end - clock_.Now(), Duration::zero(), longest) : longest);
 }
 
 Status GateReconciler::Write(const api::SovereignRegion& region, const GatePlan::Write& write, GateMemory& memory,

@@ -33,6 +33,14 @@ bool CanBeSent(const rules::Probe& probe) {
   return probe.unsent.empty() && probe.operation != "CONNECT" && !of_the_cluster;
 }
 
+// An exception may waive the probe's rule, or another that its denial would name.
+bool IsWaived(const rules::Probe& probe, const api::SovereignRegion& region, const std::string& ns, WallTime now) {
+  return std::ranges::any_of(region.exceptions, [&](const api::RuleException& one) {
+    return one.ns == ns && now < one.until && probe.name.contains(one.workload) &&
+           (one.rule == probe.rule || std::ranges::count(probe.also, one.rule) > 0);
+  });
+}
+
 // A resource that its group does not have, or a group that the server does not have; not a namespace that went.
 bool IsNotServed(const Result<kube::Reply>& answer) {
   return !answer && answer.error().kind == ErrorKind::kNotFound &&
@@ -201,7 +209,7 @@ Result<GateProof> SelfTest::SendForMode(const api::SovereignRegion& region, cons
   int unanswered_count = 0;
   std::optional<ProbeProblem> not_judged;
   for (const rules::Probe& probe : ModeProbes(region, ProbesFor(region, identity).probes)) {
-    if (!CanBeSent(probe)) continue;
+    if (!CanBeSent(probe) || IsWaived(probe, region, how.ns, clock_.Now())) continue;
     const auto answer = api_.Do(probe.CallIn(how.ns), stop);
     if (!answer && answer.error().kind == ErrorKind::kCancelled) return Fail(Error(answer.error()));
     if (!answer && answer.error().kind == ErrorKind::kTransient) {
@@ -231,7 +239,7 @@ Result<GateProof> SelfTest::Send(const api::SovereignRegion& region, const rules
     if (!missing.rule.empty() && !missing.audit_only) proof.not_probed.push_back(missing.rule);
   int unanswered_count = 0;
   for (const rules::Probe& probe : probes.probes) {
-    if (!CanBeSent(probe)) {
+    if (!CanBeSent(probe) || IsWaived(probe, region, how.ns, clock_.Now())) {
       if (!probe.rule.empty()) proof.not_probed.push_back(probe.rule);
       continue;
     }

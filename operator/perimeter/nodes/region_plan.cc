@@ -13,6 +13,7 @@
 #include "operator/perimeter/gate/declared.h"
 #include "operator/perimeter/gate/gate_status.h"
 #include "operator/perimeter/nodes/emergency_status.h"
+#include "operator/perimeter/nodes/exception_status.h"
 #include "operator/perimeter/qualification/attestation_check.h"
 #include "operator/perimeter/qualification/profile_check.h"
 #include "src/base/json_members.h"
@@ -407,6 +408,8 @@ void PlanEvents(const SovereignRegion& region, const std::vector<Condition>& con
     if (condition.type == kPausedCondition ||
         (condition.type == kLossHeldCondition && condition.reason != conditions.front().reason))
       tell(condition.status == "True" ? kube::Event::Type::kWarning : kube::Event::Type::kNormal, condition);
+    if (condition.type == kExceptionsEndingCondition && condition.status == "True")
+      tell(kube::Event::Type::kWarning, condition);
     if (condition.type == kExpiring && condition.status == "True") {
       Condition told = condition;
       told.reason = kExpiring;
@@ -492,6 +495,7 @@ void PlanHoldAndPause(const Facts& facts, RegionPlan& plan) {
 void PlanExpiry(const Facts& facts, RegionPlan& plan) {
   if (facts.gate.look_again) LookAgain(plan, *facts.gate.look_again);
   if (facts.outlook.look_again) LookAgain(plan, *facts.outlook.look_again - facts.now);
+  if (const auto next = NextExceptionChange(facts.region, facts.now)) LookAgain(plan, *next - facts.now);
   if (facts.profile == nullptr || !facts.profile->expires) return;
   if (facts.now < *facts.profile->expires) {
     LookAgain(plan, *facts.profile->expires - facts.now);
@@ -539,6 +543,11 @@ RegionPlan PlanRegion(const RegionObservation& observed, WallTime now) {
     conditions.push_back(LossHeldCondition(region, facts.hold));
   if (region.pause || api::HasType(conditions_before, kPausedCondition))
     conditions.push_back(PausedCondition(region, now));
+  if (!region.exceptions.empty() || api::HasType(conditions_before, kExceptionsEndingCondition)) {
+    Json audited = before;
+    if (observed.audit) AddAudit(*observed.audit, audited);
+    conditions.push_back(ExceptionsEndingCondition(region, audited, now));
+  }
   for (Condition& condition : conditions) condition.message = CleanText(condition.message, kConditionMessage);
 
   Json outside = OutsideJson(facts.view);
@@ -556,15 +565,16 @@ RegionPlan PlanRegion(const RegionObservation& observed, WallTime now) {
   AddUnguarded(observed.unwritten, status);
   if (observed.audit) AddAudit(*observed.audit, status);
   if (!facts.gate.status.is_null()) status["gate"] = facts.gate.status;
+  if (!observed.denied_workloads.is_null()) status["deniedWorkloads"] = observed.denied_workloads;
   DropEmpty(status);
   if (!observed.audit && before.is_object() && before.contains("violations") && before["violations"].is_array())
     status["violations"] = before["violations"];  // of the audit before
   if (!observed.audit && before.is_object() && before.contains("audit") && before["audit"].is_object())
     status["audit"] = before["audit"];
   if (observed.namespaces) MarkOutdatedAudit(AuditScope(region.meta, observed.namespaces->governed), status);
-  plan.status_patch =
-      kube::StatusPatch(before, std::move(status),
-                        {"outside", "outsideOmitted", "podsOutside", "namespaces", "gate", "violations", "hold"});
+  plan.status_patch = kube::StatusPatch(
+      before, std::move(status),
+      {"outside", "outsideOmitted", "podsOutside", "namespaces", "gate", "violations", "hold", "deniedWorkloads"});
 
   PlanEvents(region, conditions, conditions_before, plan);
   return plan;

@@ -37,6 +37,7 @@ struct RegionObservation {
   WriteFailures::View unwritten = {};       // of its gate, and of the guards of its namespaces
   Attestations attestations = {};           // of all nodes, where any region takes anybody's word
   std::string failing_watches = {};         // resources whose caches are stale; "" for none
+  Json denied_workloads = {};               // status.deniedWorkloads; null for none
   bool has_policies = false;  // while deleting: the operator has yet to delete admission policies or NetworkPolicies
 
   bool InUse() const { return user_count > 0 || pod_count > 0; }

@@ -4,7 +4,9 @@
 #include <nlohmann/json.hpp>
 #include <unordered_set>
 
+#include "operator/api/conditions.h"
 #include "operator/perimeter/gate/gate_plan.h"
+#include "operator/perimeter/nodes/exception_status.h"
 #include "operator/perimeter/nodes/region_plan.h"
 #include "operator/perimeter/qualification/attestation_check.h"
 #include "src/base/log.h"
@@ -32,6 +34,19 @@ void SetEmergencyMetrics(Metrics& metrics, const api::SovereignRegion& region, c
       .Set(static_cast<double>(plan.held_nodes));
   metrics.GetGauge(kPauseMetric, "When the region's pause ends; 0 without a pause.", labels)
       .Set(region.pause ? std::chrono::duration<double>(region.pause->until.time_since_epoch()).count() : 0);
+}
+
+GaugeSet::Series ExceptionEnds(const api::SovereignRegion& region, WallTime now) {
+  GaugeSet::Series series;
+  const Json status = region.exceptions.empty() ? Json() : api::StatusBefore(region.status_json);
+  for (const api::RuleException& one : api::ActiveExceptions(region.exceptions, now))
+    series.emplace_back(MetricLabels{{"region", region.meta.key.name},
+                                     {"exception", one.name},
+                                     {"rule", one.rule},
+                                     {"scope", one.Scope()},
+                                     {"needed", WaivedBy(one, status).count > 0 ? "true" : "false"}},
+                        std::chrono::duration<double>(one.until.time_since_epoch()).count());
+  return series;
 }
 
 // Adds the unfinished pods of the first governed namespace that has any.
@@ -131,12 +146,15 @@ RegionReconciler::RegionReconciler(cache::Caches& caches, kube::Api& api, kube::
       proofs_(proofs),
       failures_(failures),
       audits_(audits),
-      wake_(std::move(wake)) {}
+      wake_(std::move(wake)),
+      exception_ends_(metrics, "rempart_exception_end_timestamp_seconds",
+                      "When an exception ends. `needed` is true if existing objects rely on it.") {}
 
 Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& context) {
   const auto region = caches_.regions.Get(context.key());
   if (!region) {
     NoteNodes(context.key().name, false);
+    exception_ends_.Replace(context.key().name, {});
     if (extension_.forget) extension_.forget(context.key().name);
     metrics_.RemoveGauge("rempart_region_nodes", {{"region", context.key().name}, {"state", "qualified"}});
     metrics_.RemoveGauge("rempart_region_nodes", {{"region", context.key().name}, {"state", "outside"}});
@@ -150,6 +168,7 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
   observed.unwritten = failures_.Of(region->meta.key.name);
   observed.audit = audits_.Get(region->meta.key.name);
   if (failing_watches_) observed.failing_watches = failing_watches_();
+  if (denied_) observed.denied_workloads = denied_(region->meta.key.name);
   if (bare_pods_) observed.bare_outside = bare_pods_(region->meta.key.name);
   // Where the server does not say who we are, what else there is to say of the region is said all the same.
   if (const auto identity = identity_.Get(context.stop())) {
@@ -161,6 +180,7 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
   RegionPlan plan = PlanRegion(observed, clock_.Now());
   if (*polls) plan.look_again = std::min(plan.look_again.value_or(kUncachedPodsPoll), kUncachedPodsPoll);
   SetEmergencyMetrics(metrics_, *region, plan);
+  exception_ends_.Replace(region->meta.key.name, ExceptionEnds(*region, clock_.Now()));
   if (extension_.plan && plan.finalizer != false) extension_.plan(*region, plan);
   CountMetrics(region->meta.key.name, observed.labelled_nodes,
                observed.nodes.size() - std::min(observed.nodes.size(), observed.labelled_nodes));

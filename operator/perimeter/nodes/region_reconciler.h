@@ -13,6 +13,7 @@
 #include "operator/perimeter/gate/write_failures.h"
 #include "operator/perimeter/qualification/region_nodes.h"
 #include "src/base/clock.h"
+#include "src/base/gauge_set.h"
 #include "src/base/metrics.h"
 #include "src/kube/api.h"
 #include "src/kube/runtime/events.h"
@@ -43,6 +44,8 @@ class RegionReconciler {
   void CountBarePods(std::function<std::size_t(const std::string& region)> count) { bare_pods_ = std::move(count); }
   // Before the watches start: see cache::Watches::Failing.
   void AskFailingWatches(std::function<std::string()> failing) { failing_watches_ = std::move(failing); }
+  // Before the watches start: returns a region's status.deniedWorkloads.
+  void AskDeniedWorkloads(std::function<Json(const std::string& region)> denied) { denied_ = std::move(denied); }
 
   // Lets a higher layer add to a region's status, in the same write.
   struct Extension {
@@ -77,6 +80,8 @@ class RegionReconciler {
   Wake wake_;
   std::function<std::size_t(const std::string&)> bare_pods_;
   std::function<std::string()> failing_watches_;
+  std::function<Json(const std::string&)> denied_;
+  GaugeSet exception_ends_;
   Extension extension_;
   std::mutex mutex_;
   std::unordered_map<std::string, bool> has_nodes_;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "src/base/log.h"
+#include "src/kube/discovery.h"
 #include "src/kube/runtime/watch.h"
 
 namespace rempart::kube {
@@ -70,6 +71,8 @@ struct Reflector::Impl {
 
   void Run(const std::stop_token& stop) {
     log::Context context({{"resource", label}});
+    constexpr int kFirstMinorWithCachedPages = 34;
+    if (options.prefers_pages && MinorVersion(api, stop).value_or(0) >= kFirstMinorWithCachedPages) machine.UseLists();
     while (!stop.stop_requested()) {
       WatchStep step = machine.Next();
       if (step.delay > Duration{0} && !clock.SleepFor(step.delay, stop)) return;

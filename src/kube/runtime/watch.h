@@ -69,6 +69,7 @@ class WatchMachine {
  public:
   explicit WatchMachine(Random& random, Duration missing_retry = std::chrono::seconds(5));
   WatchStep Next() const;
+  void UseLists() { watch_list_served_ = false; }  // instead of WatchList, from now on
   // WatchList's bookmark: the initial state is complete; we are watching now. An answer that is older than what was
   // seen before (a server that lags behind, a proxy's copy) gives kTransient with reason "Stale" and changes nothing:
   // tell that to OnError.
@@ -130,7 +131,10 @@ class WatchSink {
 struct ReflectorOptions {
   std::string label_selector;  // "" for all
   std::string field_selector;
-  int page_size = 500;                      // of lists; halved when a page is refused as too large
+  int page_size = 500;  // of lists; halved when a page is refused as too large
+  // For many large objects. From Kubernetes 1.34 on, pages come from the server's cache (KEP-4988), for half the CPU of
+  // a WatchList. Older servers would read them from etcd, and get a WatchList.
+  bool prefers_pages = false;
   std::chrono::seconds watch_timeout{290};  // asked of the server, jittered up to twice
   std::chrono::seconds idle_timeout{90};    // after this silence a watch is opened anew: the connection may be dead
   // When the resource type is not served (404: CRDs not installed): called once, not at each retry; then retried every

@@ -17,7 +17,7 @@ from lib.process import Result, run
 READ_ONLY = {"init", "explain node", "explain rule", "rules", "policies", "status", "check", "fix", "images list", "images copy", "keygen",
              "key list", "key describe", "key stores", "key uses", "key certificate", "key verify-certificate", "support kubeconfig", "support list",
              "ledger verify", "ledger export", "release channel", "release list", "release history", "release describe", "access review",
-             "access log", "identity config", "identity check", "report", "verify", "completion", "version"}
+             "access log", "identity config", "identity check", "exception list", "report", "verify", "completion", "version"}
 # Their examples need neither a cluster nor a file.
 SELF_CONTAINED = {"explain rule", "rules", "completion", "version", "images copy"}
 PARSER_ERROR = "--help`."

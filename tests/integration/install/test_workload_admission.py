@@ -159,7 +159,11 @@ def test_enforce_lists_what_would_be_denied_later(api: Api, supplier: Supplier) 
     api.create_namespace("cert-manager")
     controller = {"name": "controller", "image": FOREIGN, "args": ["--acme-http01-solver-image=quay.io/jetstack/cert-manager-acmesolver:v1.18.2"]}
     api.create(workload("Deployment", "cert-manager", {"containers": [controller]}), "cert-manager")
+    velero = {"name": "velero", "image": "docker.io/velero/velero:v1.18.3", "command": ["/velero"], "args": ["server"]}
+    cnpg = {"name": "manager", "image": FOREIGN, "env": [{"name": "OPERATOR_IMAGE_NAME", "value": "ghcr.io/cloudnative-pg/cloudnative-pg:1.30.2"}]}
+    api.create(workload("Deployment", "others", {"containers": [velero, cnpg]}), "cert-manager")
     said = " ".join(supplier.cluster.rempart("enforce", "france", "--dry-run", status=1).output.split())
-    assert "Would be denied later: cert-manager's HTTP-01 solver" in said and "RP-301" in said.partition("later:")[2]
+    later = said.partition("Would be denied later:")[2]
+    assert all(words in later for words in ("cert-manager's HTTP-01 solver", "Velero's restore helper", "CloudNativePG's bootstrap", "RP-301"))
     written = supplier.cluster.rempart("init", "--country", "FR", "--location", "fr-par", "--registry", "registry.example", "--out", "-").stdout
     assert "quay.io/jetstack/cert-manager-acmesolver" in written

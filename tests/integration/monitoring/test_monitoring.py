@@ -15,6 +15,7 @@ from lib.paths import CHART, temp_dir
 from lib.process import run
 from lib.tenant_keys import SAMPLE_KEYS, create_active_keys, create_tenant
 from lib.wait import wait_until
+from lib.workloads import pod_spec, workload
 
 Times = dict[str, float]
 SELECTOR = re.compile(r"(\w+)\{([^{}]*)\}")
@@ -49,7 +50,10 @@ def enforce_and_attest(cluster: Cluster) -> None:
     cluster.rempart("keygen", "--name", "host", "--out", key)
     authority = {"name": "host", "publicKey": run("openssl", "pkey", "-pubout", "-in", key).stdout}
     hosting = {"attestation": {"required": False, "authorities": [authority]}}
-    cluster.api.patch("SovereignRegion", "france", {"spec": {"enforcement": "Enforce", "hosting": hosting}})
+    cluster.api.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "old"},
+                        "spec": {"type": "ExternalName", "externalName": "abroad.example"}}, "acme")
+    waived = {"name": "old", "rule": "RP-501", "namespace": "acme", "reason": "a test", "until": "2200-01-01T00:00:00Z"}
+    cluster.api.patch("SovereignRegion", "france", {"spec": {"enforcement": "Enforce", "hosting": hosting, "network": {}, "exceptions": [waived]}})
     cluster.rempart("attest", "node", "fr-par-1-a", "--key", key, "--country", "FR", "--site", "Paris", "--host", "Host", "--valid", "1h")
 
 
@@ -84,6 +88,9 @@ def history(site: Installation) -> Times:
     for one in blocker:
         site.api.delete(one["kind"], one["metadata"]["name"])
     site.wait_for("rempart_gate_self_test_held_timestamp_seconds and on () rempart_violations")
+    site.api.create(workload("Deployment", "denied", pod_spec(hostPID=True)), "acme")
+    site.wait_for('ALERTS{alertname="RempartPodsDenied", workload="Deployment acme/denied", rule="RP-706"}')
+    site.api.delete("Deployment", "denied", "acme")
     return times
 
 
@@ -157,7 +164,7 @@ def test_dashboard_queries_only_series_that_exist(site: Installation, history: T
 def test_only_expected_alerts_are_active_and_leaving_enforce_adds_one(site: Installation, history: Times) -> None:
     # The fixture has pods without a node selector, an attestation of an hour, one replica of two, and no backup. Checkpoints take a minute.
     # Alerts on violated checks stay pending for minutes after the failed self-test. The suite checks tests them.
-    active = 'ALERTS{alertname!~"Rempart(LedgerNotSigned|KMSLedgerFailing|CheckViolated)", check!="placement"}'
+    active = 'ALERTS{alertname!~"Rempart(LedgerNotSigned|KMSLedgerFailing|CheckViolated|PodsDenied)", check!="placement"}'
     expected = 'ALERTS{alertname=~"Rempart(Violations|AttestationExpiring|KeyServiceReplicaDown|KeysNotBackedUp)"}'
     site.wait_for(f"count({active}) == 4 and count({expected}) == 4")
     site.api.patch("SovereignRegion", "france", {"spec": {"enforcement": "Audit"}})

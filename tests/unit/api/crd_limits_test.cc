@@ -51,6 +51,7 @@ constexpr auto kSkippedPaths = std::to_array<std::string_view>({
     "requiredNodeLabels[0].key",
     // The decoder of their kind does not validate them.
     "spec.pause",
+    "spec.exceptions",
     "spec.tenantKeys",
     "spec.destroy",
     "spec.template",

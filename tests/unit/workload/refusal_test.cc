@@ -15,13 +15,14 @@ using ::testing::StartsWith;
 struct Case {
   const char *what, *said, *text;
   bool by_rule;
+  const char* rule = "";
 };
 void PrintTo(const Case& c, std::ostream* out) { *out << c.what; }
 class ReadRefusalTest : public ::testing::TestWithParam<Case> {};
 
 TEST_P(ReadRefusalTest, BeginsWithTheRulesWords) {
-  const auto& [what, said, text, by_rule] = GetParam();
-  EXPECT_EQ(ReadRefusal(said), (Refusal{text, by_rule}));
+  const auto& [what, said, text, by_rule, rule] = GetParam();
+  EXPECT_EQ(ReadRefusal(said), (Refusal{text, by_rule, rule}));
 }
 
 INSTANTIATE_TEST_SUITE_P(
@@ -30,7 +31,7 @@ INSTANTIATE_TEST_SUITE_P(
         Case{"a rule of ours",
              "pods \"web-x7k2p\" is forbidden: ValidatingAdmissionPolicy 'rempart-france-pods' with binding "
              "'rempart-france-pods' denied request: RP-301 spec.containers[*].image: docker.io/evil comes from …",
-             "RP-301 spec.containers[*].image: docker.io/evil comes from …", true},
+             "RP-301 spec.containers[*].image: docker.io/evil comes from …", true, "RP-301"},
         Case{"another's policy",
              "pods \"web-x7k2p\" is forbidden: ValidatingAdmissionPolicy 'owners' with binding 'all' denied request: "
              "label owner is missing",
@@ -41,7 +42,7 @@ INSTANTIATE_TEST_SUITE_P(
              "try a pod: admission webhook \"validate.example\" denied the request: pods \"x\" is forbidden: no owner",
              "pods \"x\" is forbidden: no owner (admission webhook \"validate.example\")", true},
         Case{"Pod Security", "pods \"web-x7k2p\" is forbidden: violates PodSecurity \"restricted:latest\": host ports",
-             "violates PodSecurity \"restricted:latest\": host ports", true},
+             "violates PodSecurity \"restricted:latest\": host ports", true, "RP-706"},
         Case{"what is no pod", "Pod \"web-x7k2p\" is invalid: spec.containers[0].name: Required value",
              "spec.containers[0].name: Required value", true},
         Case{"a quota", "pods \"web-x7k2p\" is forbidden: exceeded quota: small, requested: pods=1",

@@ -67,7 +67,7 @@ TEST(ForEachJudged, FindsThePodTemplateOfEachKind) {
     if (!c.prefix) continue;
     EXPECT_EQ(judged.objects[1].first, c.prefix);
     Json pod = Json::parse(R"({"apiVersion":"v1","kind":"Pod",
-        "metadata":{"labels":{"app":"web"},"namespace":"acme"},"spec":{"nodeName":"n"}})");
+        "metadata":{"labels":{"app":"web"},"name":"x","namespace":"acme"},"spec":{"nodeName":"n"}})");
     if (c.kind == std::string_view("TenantWorkload")) pod["apiVersion"] = kPlacedPods;
     EXPECT_EQ(judged.objects[1].second, pod);
   }
@@ -159,7 +159,7 @@ TEST(ForEachJudged, Claims) {
                           "spec.template.spec.volumes[1].ephemeral.volumeClaimTemplate.:PersistentVolumeClaim",
                           "spec.volumeClaimTemplates[0].:PersistentVolumeClaim"));
   EXPECT_EQ(set.objects[3].second, Json::parse(R"({"apiVersion":"v1","kind":"PersistentVolumeClaim",
-      "metadata":{"name":"data","namespace":"acme"},"spec":{"storageClassName":"far"}})"));
+      "metadata":{"name":"x","namespace":"acme"},"spec":{"storageClassName":"far"}})"));
   EXPECT_THAT(JudgedOf(Object("v1", "Pod", pod_spec)).Kinds(),
               ElementsAre(":Pod", "spec.volumes[1].ephemeral.volumeClaimTemplate.:PersistentVolumeClaim"));
 }

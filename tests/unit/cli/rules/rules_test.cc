@@ -220,7 +220,7 @@ TEST(ListPolicies, AreObjectsThatKubectlTakes) {
     EXPECT_FALSE(item["metadata"].contains("ownerReferences"));
   }
   EXPECT_THAT(kinds, HasSubstr("PerimeterParameters ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding"));
-  EXPECT_THAT(kinds, Not(HasSubstr("Mutating"))) << "it only audits";
+  EXPECT_THAT(list.dump(), Not(HasSubstr("placement.rempart.dev"))) << "it only audits";
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
   EXPECT_THAT(ListPolicies({region}, {}, {}, {{"operator"}, "rempart-system"}, true).dump(),
               HasSubstr("MutatingAdmissionPolicyBinding"));

@@ -342,5 +342,33 @@ TEST_F(PodAuditTest, AgreesWithAFullListAfterRandomChanges) {
   }
 }
 
+TEST_F(PodAuditTest, TheFirstAuditUsesTheWatchsFirstList) {
+  Store("acme", "foreign", kForeign);
+  auditor.PreparePodAudit({});
+  Relist();
+  ASSERT_TRUE(Look());
+  EXPECT_THAT(server.calls, Not(Contains(HasSubstr("/pods"))));
+  EXPECT_THAT(summaries.Get("france").value_or(perimeter::AuditSummary()).objects_of["RP-301"],
+              Contains("Pod acme/foreign"));
+}
+
+TEST_F(PodAuditTest, RulesThatChangedAfterTheFirstListNeedAnother) {
+  Store("acme", "app", kAllowed);
+  auditor.PreparePodAudit({});
+  Relist();
+  SetNode("fr-1", false);
+  ASSERT_TRUE(Look());
+  EXPECT_THAT(summaries.Get("france").value_or(perimeter::AuditSummary()).by_rule, Contains(Pair("RP-101", 1)));
+}
+
+TEST_F(PodAuditTest, AStandbyDropsTheResultsOfItsFirstList) {
+  auditor.PreparePodAudit({});
+  Relist();
+  clock.Advance(6min);
+  Bookmark();
+  ASSERT_TRUE(Look());
+  EXPECT_THAT(server.calls, Contains(HasSubstr("/pods")));
+}
+
 }  // namespace
 }  // namespace rempart::audit::pod_audit_test

@@ -158,7 +158,9 @@ TEST_F(GateReconcilerTest, OnlyWhatDiffersIsWritten) {
   Put(Region());
   Look();
   caches.nodes.Put(Next(Labelled(Node("n1"))));
-  EXPECT_THAT(Look(), ElementsAre("replace perimeterparameters france"));
+  EXPECT_THAT(Look(), ElementsAre("replace perimeterparameters france",
+                                  "replace validatingadmissionpolicies france.pods.rempart.dev",
+                                  "replace validatingadmissionpolicies france.bindings.rempart.dev"));
   auto region = Region();
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
   Put(region);
@@ -174,6 +176,20 @@ TEST_F(GateReconcilerTest, OnlyWhatDiffersIsWritten) {
                           "replace validatingadmissionpolicybindings france.namespaces.rempart.dev",
                           "create validatingadmissionpolicybindings france.daemonsets.rempart.dev"));
   EXPECT_THAT(events.notes, IsEmpty()) << "nobody else changed anything";
+}
+
+TEST_F(GateReconcilerTest, AnExceptionLeavesThePoliciesAtItsEnd) {
+  auto region = Region();
+  region.rules.network.emplace();
+  region.exceptions = {{"legacy", "RP-501", "acme", "", "why", clock.Now() + std::chrono::minutes(3)}};
+  Put(region);
+  Look();
+  const std::string services = "france.services.rempart.dev";
+  EXPECT_THAT(server.objects.at({api::GateKind::kPolicy, services}).dump(), HasSubstr("acme/.*"));
+  clock.Advance(std::chrono::minutes(3));
+  EXPECT_THAT(Look(), ElementsAre("replace validatingadmissionpolicies " + services));
+  EXPECT_THAT(server.objects.at({api::GateKind::kPolicy, services}).dump(), Not(HasSubstr("acme/.*")));
+  EXPECT_THAT(events.notes, IsEmpty());
 }
 
 TEST_F(GateReconcilerTest, EditsAreReplacedAndToldOf) {
@@ -227,6 +243,8 @@ TEST_F(GateReconcilerTest, PodsAreMendedWhereTheServerCanAndNoTaintDoesThatJob) 
                           "create mutatingadmissionpolicybindings france.daemonsets.rempart.dev",
                           "create mutatingadmissionpolicies france.pod-security.rempart.dev",
                           "create mutatingadmissionpolicybindings france.pod-security.rempart.dev",
+                          "create mutatingadmissionpolicies france.savedpods.rempart.dev",
+                          "create mutatingadmissionpolicybindings france.savedpods.rempart.dev",
                           "delete validatingadmissionpolicybindings france.daemonsets.rempart.dev",
                           "delete validatingadmissionpolicies france.daemonsets.rempart.dev"));
   const Json policy = server.objects.at({api::GateKind::kMutation, "france.placement.rempart.dev"});

@@ -1,0 +1,43 @@
+// An entry of a region's spec.exceptions: one rule is waived for a workload or a namespace, until a date. See
+// docs/exceptions.md. Pure; any thread.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/base/clock.h"
+#include "src/kube/decode.h"
+
+namespace rempart::api {
+
+inline constexpr std::size_t kMaxExceptions = 100;
+inline constexpr std::size_t kMaxExceptionReason = 256;     // characters
+inline constexpr std::chrono::hours kExceptionWarning{72};  // before its end
+
+// On an admission policy that has exceptions: when the first of them ends. CEL has no clock, so this is how a reader
+// sees that the operator has not removed one in time.
+inline constexpr std::string_view kExceptionsUntilAnnotation = "rempart.dev/exceptions-until";
+
+struct RuleException {
+  std::string name, rule, ns;
+  std::string workload{};  // "" for the whole namespace
+  std::string reason{};    // printable
+  WallTime until{};
+
+  // Returns "acme/web", or "acme/*".
+  std::string Scope() const { return ns + "/" + (workload.empty() ? "*" : workload); }
+  bool operator==(const RuleException&) const = default;
+};
+
+// An entry that cannot be read waives nothing, and leaves the rest of the spec usable.
+std::vector<RuleException> ReadExceptions(kube::View spec);
+
+// Returns those that have not ended.
+std::vector<RuleException> ActiveExceptions(std::vector<RuleException> all, WallTime now);
+std::optional<WallTime> FirstEnd(const std::vector<RuleException>& exceptions);
+
+}  // namespace rempart::api

@@ -1,0 +1,237 @@
+#include "operator/cli/exception/exception_command.h"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cctype>
+#include <nlohmann/json.hpp>
+
+#include "operator/api/names.h"
+#include "operator/checks/context.h"
+#include "operator/cli/common/field_managers.h"
+#include "operator/cli/common/flags.h"
+#include "operator/cli/status/status.h"
+#include "operator/perimeter/audit/on_demand.h"
+#include "operator/rules/catalog.h"
+#include "operator/rules/exceptions.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+#include "src/base/text.h"
+#include "src/manifest/write_yaml.h"
+
+namespace rempart::cli {
+namespace {
+
+constexpr std::chrono::days kMaxExceptionLength{366};
+constexpr Duration kOperatorTimeout = std::chrono::seconds(40);
+constexpr Duration kPolicyReload = std::chrono::milliseconds(1500);  // API servers reload their policies each second
+
+Result<Json> GetRegionObject(kube::Api& api, const std::string& name) {
+  const auto reply = api.Get(api::kRegions, {"", name}, {});
+  return reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+}
+
+// Returns the entry's place in spec.exceptions, as a JSON pointer; "" if there is none of that name.
+std::string PointerToException(const Json& region, const std::string& name) {
+  const Json& all = ValueAt(region, {"spec", "exceptions"});
+  for (std::size_t i = 0; all.is_array() && i < all.size(); ++i)
+    if (MemberText(all[i], "name") == name) return fmt::format("/spec/exceptions/{}", i);
+  return {};
+}
+
+// Fails if the spec has changed since `region` was read. An outdated CRD would drop the field without Strict.
+Status PatchExceptions(const ExceptionArguments& arguments, const Json& region, const Json& operation, kube::Api& api) {
+  const Json patch = Json::array(
+      {{{"op", "test"}, {"path", "/metadata/generation"}, {"value", ValueAt(region, {"metadata", "generation"})}},
+       operation});
+  const auto reply = api.Patch(
+      api::kRegions, {"", arguments.region}, kube::PatchType::kJson, CompactJson(patch), false, {}, {},
+      fmt::format("{}&fieldValidation=Strict{}", kPluginManagerQuery, arguments.dry_run ? "&dryRun=All" : ""));
+  if (!reply && reply.error().message.contains("unknown field"))
+    return Fail(
+        Error::Invalid("the SovereignRegion CRD is older than this plugin: apply Rempart's current CRDs first"));
+  return reply ? Status() : Fail(reply.error());
+}
+
+CommandResult AwaitPolicies(const std::string& region, CommandResult done, const EnforceDeps& deps) {
+  const auto is_applied = [](const RegionStatus& status) {
+    const auto& tested = status.self_tested;
+    return status.current && tested && tested->status != "False" && tested->reason != "Pending";
+  };
+  const auto status = AwaitStatus(region, kOperatorTimeout, deps, is_applied);
+  if (!status || !is_applied(*status))
+    return {"",
+            fmt::format("error: spec.exceptions is updated, but the admission policies are not: see kubectl rempart "
+                        "status {}\n",
+                        region),
+            1};
+  deps.pause(kPolicyReload);  // no event reports the reload
+  return done;
+}
+
+// Helm and client-side apply replace the whole list when their manifest changes it.
+std::string WarnOfManifest(const Json& region) {
+  const auto has_list = [](const Json& entry) {
+    return MemberText(entry, "manager") != "rempart-plugin" &&
+           ValueAt(entry, {"fieldsV1", "f:spec"}).contains("f:exceptions");
+  };
+  const Json& managers = ValueAt(region, {"metadata", "managedFields"});
+  return std::any_of(managers.begin(), managers.end(), has_list)
+             ? "warning: a manifest also sets spec.exceptions. Make this change there too, or its next apply may undo "
+               "it.\n"
+             : "";
+}
+
+Status CheckRule(const std::string& id) {
+  const std::vector<rules::Rule> all = rules::EveryRule();
+  const auto rule = std::ranges::find(all, id, &rules::Rule::id);
+  if (rule == all.end())
+    return Fail(
+        Error::Invalid(fmt::format("--rule: there is no rule {}: see kubectl rempart rules", Printable(id, 20))));
+  if (rules::IsWaivable(*rule)) return {};
+  return Fail(Error::Invalid(
+      fmt::format("--rule: {} cannot be waived. No exception lifts placement, Pod Security, the rules that protect the "
+                  "region itself, or those on cluster-scoped objects",
+                  id)));
+}
+
+// A mistyped namespace would waive nothing, and say that it does.
+Status CheckNamespace(const ExceptionArguments& arguments, kube::Api& api) {
+  const auto membership = audit::ReadMembership(api);
+  if (!membership && membership.error().kind == ErrorKind::kDenied) return {};
+  const auto target = membership ? audit::FindTarget(*membership, arguments.region) : Fail(membership.error());
+  if (!target) return Fail(target.error());
+  if (std::ranges::binary_search(target->namespaces.governed, arguments.ns)) return {};
+  return Fail(Error::Invalid(
+      fmt::format("-n: region {} does not govern a namespace {}", arguments.region, Printable(arguments.ns, 100))));
+}
+
+// The same rule and scope give the same name, so that adding an exception again extends it.
+std::string DefaultExceptionName(const ExceptionArguments& arguments) {
+  constexpr std::size_t kMaxScope = 56, kDigest = 8;
+  std::string scope = arguments.ns + (arguments.workload.empty() ? "" : "." + arguments.workload);
+  if (scope.size() > kMaxScope) scope = scope.substr(0, kMaxScope - kDigest) + DigestOf(scope).substr(0, kDigest);
+  return fmt::format("{}.rp-{}", scope, arguments.rule.substr(3));
+}
+
+CommandResult AddException(ExceptionArguments arguments, const EnforceDeps& deps) {
+  for (char& c : arguments.rule) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  if (const Status valid = CheckRule(arguments.rule); !valid) return Unusable(valid.error().message);
+  if (arguments.duration < std::chrono::seconds(1) || arguments.duration > kMaxExceptionLength)
+    return Unusable("--for: give a duration from 1s to 366d, such as 30d");
+  if (arguments.reason.find_first_not_of(" \t\n") == std::string::npos ||
+      api::CountCharacters(arguments.reason) > api::kMaxExceptionReason)
+    return Unusable(fmt::format("--reason: say why, in at most {} characters", api::kMaxExceptionReason));
+  if (arguments.ns.empty()) return Unusable("-n: name the namespace that gets the exception");
+  arguments.workload.erase(0, arguments.workload.find('/') + 1);  // kubectl's deployment/web
+  const auto region = GetRegionObject(deps.api, arguments.region);
+  if (!region) return Unusable(region.error().message);
+  if (const Status governed = CheckNamespace(arguments, deps.api); !governed) return Unusable(governed.error().message);
+
+  const std::string name = arguments.name.empty() ? DefaultExceptionName(arguments) : arguments.name;
+  const std::string until = FormatTime(deps.now() + arguments.duration);
+  nlohmann::ordered_json entry = {{"name", name}, {"rule", arguments.rule}, {"namespace", arguments.ns}};
+  if (!arguments.workload.empty()) entry["workload"] = arguments.workload;
+  entry.update({{"reason", arguments.reason}, {"until", until}});
+  Json operation = {{"op", "add"}, {"path", "/spec/exceptions/-"}, {"value", Json(entry)}};
+  if (const std::string known = PointerToException(*region, name); !known.empty())
+    operation.update({{"op", "replace"}, {"path", known}});
+  else if (!ValueAt(*region, {"spec", "exceptions"}).is_array())
+    operation.update({{"path", "/spec/exceptions"}, {"value", Json::array({Json(entry)})}});
+  if (const Status patched = PatchExceptions(arguments, *region, operation, deps.api); !patched)
+    return Unusable(patched.error().message);
+  if (arguments.dry_run)
+    return {"# Dry run: the region is unchanged. In Git, add this to its spec:\n" +
+            manifest::YamlBlock(nlohmann::ordered_json{{"exceptions", nlohmann::ordered_json::array({entry})}}) + "\n"};
+  const std::string scope =
+      arguments.workload.empty() ? "namespace " + arguments.ns : arguments.ns + "/" + arguments.workload;
+  return AwaitPolicies(
+      arguments.region,
+      {fmt::format("{} is waived for {} until {}.\nTo end it earlier: kubectl rempart exception remove {} {}\n",
+                   arguments.rule, scope, until, arguments.region, name),
+       WarnOfManifest(*region)},
+      deps);
+}
+
+CommandResult RemoveException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
+  const auto region = GetRegionObject(deps.api, arguments.region);
+  if (!region) return Unusable(region.error().message);
+  const std::string pointer = PointerToException(*region, arguments.name);
+  if (pointer.empty())
+    return Unusable(fmt::format("region {0} has no exception {1}: see kubectl rempart exception list {0}",
+                                arguments.region, Printable(arguments.name, 100)));
+  if (const Status patched = PatchExceptions(arguments, *region, {{"op", "remove"}, {"path", pointer}}, deps.api);
+      !patched)
+    return Unusable(patched.error().message);
+  std::string effect;
+  for (const RegionStatus::Exception& one : checks::ReadRegionStatus(*region).exceptions)
+    if (one.name == arguments.name && one.count > 0)
+      effect = fmt::format("Nothing is evicted, but {} denies creating {} again: {}.\n", one.rule,
+                           Counted(one.count, "object"), fmt::join(one.objects, ", "));
+  if (arguments.dry_run)
+    return {"Dry run: the region is unchanged. Without the exception:\n" +
+            (effect.empty() ? "No existing object is affected.\n" : effect)};
+  return AwaitPolicies(arguments.region,
+                       {fmt::format("Exception {} is removed.\n{}", arguments.name, effect), WarnOfManifest(*region)},
+                       deps);
+}
+
+CommandResult ListExceptions(const ExceptionArguments& arguments, const EnforceDeps& deps) {
+  const auto region = GetRegionObject(deps.api, arguments.region);
+  if (!region) return Unusable(region.error().message);
+  const RegionStatus status = checks::ReadRegionStatus(*region);
+  if (arguments.format == "json") return {ExceptionsJson(status).dump(2) + "\n"};
+  if (status.exceptions.empty()) return {"", fmt::format("Region {} has no exceptions.\n", status.name)};
+  std::vector<std::vector<std::string>> rows = {{"NAME", "RULE", "FOR", "UNTIL", "NEEDED BY", "REASON"}};
+  for (const RegionStatus::Exception& one : status.exceptions) {
+    const std::string needed_by = status.IsAudited() ? Counted(one.count, "object") : "unknown";
+    rows.push_back({one.name, one.rule, one.Scope(), FormatTime(one.until),
+                    one.until > deps.now() ? needed_by : "ended", one.reason});
+  }
+  return {AlignedTable(rows)};
+}
+
+}  // namespace
+
+void AddExceptionCommands(CLI::App& parent, ExceptionArguments& arguments) {
+  using Action = ExceptionArguments::Action;
+  const auto command = [&](Action action, const char* name, const char* summary) {
+    auto* added = parent.add_subcommand(name, summary);
+    added->add_option("REGION", arguments.region, "The SovereignRegion")->required();
+    added->callback([&arguments, action] { arguments.action = action; });
+    return added;
+  };
+  auto* add = command(Action::kAdd, "add", "Waive one rule for a workload or a namespace, until a date");
+  add->add_option("--rule", arguments.rule, "The rule, like RP-301")->required();
+  AddNamespaceFlag(*add, arguments.ns, "The namespace that gets the exception");
+  add->add_option("--workload", arguments.workload,
+                  "Only the workload or object of this name, with its pods and claims; default: the whole namespace");
+  AddDurationFlag(*add, "--for", arguments.duration, "How long, at most 366d. Run the command again to extend it")
+      ->required();
+  add->add_option("--reason", arguments.reason, "Why, for the status and the report")->required();
+  add->add_option("--name", arguments.name, "The exception's name; default: from the namespace, workload and rule");
+  AddDryRunFlag(*add, arguments.dry_run, "Print the entry for Git, and change nothing");
+  AddExample(*add, "exception add france --rule RP-301 -n acme --workload db --for 30d --reason 'mirror pending'");
+  auto* list = command(Action::kList, "list", "List a region's exceptions, and how many objects need each");
+  AddOutputFlag(*list, arguments.format, {"table", "json"});
+  AddExample(*list, "exception list france");
+  auto* remove = command(Action::kRemove, "remove", "End an exception now");
+  remove->add_option("NAME", arguments.name, "The exception")->required();
+  AddDryRunFlag(*remove, arguments.dry_run, "Say which objects need it, and change nothing");
+  AddExample(*remove, "exception remove france acme.db.rp-301");
+}
+
+CommandResult RunException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
+  using Action = ExceptionArguments::Action;
+  if (arguments.action == Action::kAdd) return AddException(arguments, deps);
+  return arguments.action == Action::kRemove ? RemoveException(arguments, deps) : ListExceptions(arguments, deps);
+}
+
+CommandResult RunExceptionCommand(ExceptionArguments arguments, CommandContext& context) {
+  if (arguments.ns.empty()) arguments.ns = context.flags().ns;
+  const auto deps = MakeEnforceDeps(context);
+  return deps ? RunException(arguments, *deps) : Unusable(deps.error());
+}
+
+}  // namespace rempart::cli

@@ -1,0 +1,133 @@
+#include "operator/workload/denied_workloads.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/cache/changes.h"
+#include "operator/perimeter/gate/guard_plan.h"
+#include "operator/workload/try_pods.h"
+#include "src/base/text.h"
+
+namespace rempart::workload {
+namespace {
+
+// Controllers get this long to create pods. After each dry run the delay doubles.
+constexpr Duration kFirstTrialDelay = std::chrono::seconds(5);
+constexpr Duration kMaxTrialDelay = std::chrono::minutes(5);
+// So that one tenant's many Jobs hide no other tenant's workload.
+constexpr std::size_t kSeriesPerNamespace = 10, kListedPerNamespace = 3;
+constexpr std::size_t kMaxListed = 20, kMaxListedMessage = 400;
+
+kube::ObjectKey KeyOfWorkload(const api::Child& child) {
+  return {child.meta.key.ns, fmt::format("{}/{}", api::ResourceOf(child.kind).kind, child.meta.key.name)};
+}
+
+// Returns "Deployment acme/web".
+std::string DescribeWorkload(const kube::ObjectKey& key) {
+  const auto slash = key.name.find('/');
+  return fmt::format("{} {}/{}", key.name.substr(0, slash), key.ns, key.name.substr(slash + 1));
+}
+
+}  // namespace
+
+DeniedWorkloads::DeniedWorkloads(const cache::Services& services, perimeter::OperatorIdentity& identity)
+    : services_(services),
+      identity_(identity),
+      gauges_(services.metrics, "rempart_denied_workload", "1 while a rule denies the pods of a workload.") {
+  const kube::Waker enqueue = services.AddController("denied_workloads", *this, {.many_keys = true, .dry_runs = false});
+  for (auto& children : services.caches.children) {
+    children->AddListener([enqueue](const auto& before, const auto& after) {
+      if (after && after->lacks_pods)
+        enqueue.After(kFirstTrialDelay, KeyOfWorkload(*after));
+      else if (before && before->lacks_pods)
+        enqueue.Now(KeyOfWorkload(*before));
+    });
+  }
+  cache::OnRegionSpec(services.caches, [&caches = services.caches, enqueue](const std::string&) {
+    for (const auto& children : caches.children)
+      for (const auto& child : children->List())
+        if (child->lacks_pods) enqueue.After(kFirstTrialDelay, KeyOfWorkload(*child));
+  });
+}
+
+cache::ChildPtr DeniedWorkloads::FindWorkload(const kube::ObjectKey& key) const {
+  for (const auto& children : services_.caches.children) {
+    auto child = children->Get({key.ns, key.name.substr(key.name.find('/') + 1)});
+    if (child && KeyOfWorkload(*child) == key) return child;
+  }
+  return nullptr;
+}
+
+Result<kube::Outcome> DeniedWorkloads::Reconcile(kube::ReconcileContext& context) {
+  const kube::ObjectKey& key = context.key();
+  const auto child = FindWorkload(key);
+  if (!child || !child->lacks_pods || child->meta.deleting) {
+    Store(key, std::nullopt);
+    return kube::Outcome::AwaitChange();
+  }
+  const auto identity = identity_.Get(context.stop());
+  if (!identity) return Fail(Error(identity.error()));
+  const cache::Caches& caches = services_.caches;
+  const auto ns = caches.namespaces.Get({"", key.ns});
+  const auto region = ns ? perimeter::GovernorOf(ns, caches.RegionsByAge(), *identity).region : nullptr;
+  if (!region || region->rules.enforcement != api::RegionRules::Enforcement::kEnforce) {
+    Store(key, std::nullopt);
+    return kube::Outcome::Requeue(kMaxTrialDelay);  // the namespace may join a region
+  }
+
+  std::unique_lock lock(mutex_);
+  Trial trial = trials_[key];
+  lock.unlock();
+  const MonoTime now = services_.clock.Mono();
+  const std::string versions =
+      fmt::format("{} {} {} {}", child->meta.uid, child->meta.generation, region->meta.uid, region->meta.generation);
+  if (versions == trial.versions && now < trial.next) return kube::Outcome::Requeue(trial.next - now);
+  const Duration pause = versions == trial.versions ? std::min(2 * trial.pause, kMaxTrialDelay) : kFirstTrialDelay;
+  // An inconclusive dry run leaves the last answer.
+  if (auto answer = TryPods(services_.api, nullptr, *child, context.stop()))
+    trial.denial = *answer && !(*answer)->rule.empty() ? *std::move(answer) : std::nullopt;
+  Store(key, Trial{region->meta.key.name, versions, now + pause, pause, std::move(trial.denial)});
+  return kube::Outcome::Requeue(pause);
+}
+
+void DeniedWorkloads::Store(const kube::ObjectKey& key, std::optional<Trial> trial) {
+  std::unique_lock lock(mutex_);
+  const Trial before = trials_[key], after = trial.value_or(Trial());
+  if (trial)
+    trials_[key] = *std::move(trial);
+  else
+    trials_.erase(key);
+  if (before.denial == after.denial && (!after.denial || before.region == after.region)) return;
+  GaugeSet::Series series;
+  for (auto it = trials_.lower_bound({key.ns, ""}); it != trials_.end() && it->first.ns == key.ns; ++it)
+    if (const auto& denial = it->second.denial; denial && series.size() < kSeriesPerNamespace)
+      series.emplace_back(
+          MetricLabels{
+              {"region", it->second.region}, {"workload", DescribeWorkload(it->first)}, {"rule", denial->rule}},
+          1);
+  gauges_.Replace(key.ns, std::move(series));
+  lock.unlock();
+  for (const std::string& region : {before.region, after.region})
+    if (!region.empty()) services_.signals.findings.Notify(region);
+}
+
+Json DeniedWorkloads::StatusOf(const std::string& region) const {
+  const std::scoped_lock lock(mutex_);
+  std::size_t count = 0;
+  std::map<std::string_view, std::size_t> by_namespace;
+  Json first = Json::array();
+  for (const auto& [key, trial] : trials_) {
+    if (!trial.denial || trial.region != region) continue;
+    ++count;
+    if (++by_namespace[key.ns] <= kListedPerNamespace && first.size() < kMaxListed)
+      first.push_back({{"workload", DescribeWorkload(key)},
+                       {"rule", trial.denial->rule},
+                       {"message", CleanText(trial.denial->text, kMaxListedMessage)}});
+  }
+  return count == 0 ? Json() : Json{{"count", count}, {"first", std::move(first)}};
+}
+
+}  // namespace rempart::workload

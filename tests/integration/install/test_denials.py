@@ -1,0 +1,201 @@
+"""An enforcing region denies only what is wrong, says whose pods it denies, and takes exceptions that end."""
+import datetime
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack
+from dataclasses import dataclass
+
+import pytest
+from manifests import FRANCE
+
+from lib.api import Api, Object, Response, condition, field
+from lib.cluster import Cluster
+from lib.net import free_port, http_get
+from lib.paths import temp_dir
+from lib.process import Process
+from lib.supplier import custom_resource
+from lib.wait import wait_until
+from lib.workloads import dry_run, pod, pod_spec, wait_for_current, wait_for_rollout, workload
+
+DIGEST = "sha256:" + "1" * 64
+ALLOWED, FOREIGN = f"registry.example/app@{DIGEST}", f"abroad.example/app@{DIGEST}"
+
+
+@dataclass
+class Site:
+    cluster: Cluster
+    operator: Process
+    metrics_port: int
+
+    def metrics(self) -> str:
+        return http_get(self.metrics_port, "/metrics")[1]
+
+    def status(self) -> str:
+        return " ".join(self.cluster.rempart("status", "france", status=None).output.split())
+
+    def checks(self) -> dict[str, Object]:
+        region = json.loads(self.cluster.rempart("status", "france", "-o", "json", status=None).stdout)["regions"][0]
+        return {one["check"]: one for one in region["checks"]}
+
+    def report(self, *flags: object) -> str:
+        file = temp_dir() / "report.html"
+        self.cluster.rempart("report", "--html", file, *flags, status=None)
+        return file.read_text()
+
+    def waive(self, *flags: object, status: int = 0) -> str:
+        return self.cluster.rempart("exception", "add", "france", "--reason", "mirror pending", *flags, status=status).output
+
+
+@pytest.fixture(scope="module")
+def site() -> Iterator[Site]:
+    """The pods of the namespace `older`, and its claim, were there before the region."""
+    with ExitStack() as stack:
+        cluster = stack.enter_context(Cluster("denials"))
+        api, port = cluster.api, free_port()
+        cluster.install_chart()
+        for name in ("acme", "older", "meshed", "waived"):
+            api.create_namespace(name, {"rempart.dev/region": "france"})
+        api.create(pod("queued", pod_spec(ALLOWED, schedulingGates=[{"name": "example.org/queue"}])), "older")
+        api.create(pod("db", pod_spec(FOREIGN, nodeName="fr-par-1-a")), "older")
+        spec = {"enforcement": "Enforce", "storage": {"classes": ["block"]},
+                "images": {"registries": ["registry.example"], "requireRelease": True, "released": [DIGEST]}}
+        api.apply(custom_resource("SovereignRegion", "france", FRANCE | spec))
+        operator = stack.enter_context(cluster.start_operator(f"--metrics-addr=127.0.0.1:{port}", as_chart=True))
+        wait_for_current(api, "SovereignRegion", "france")
+        yield Site(cluster, operator, port)
+
+
+@pytest.fixture
+def cluster(site: Site) -> Cluster:
+    return site.cluster
+
+
+def bind(api: Api, name: str, namespace: str, node: str) -> Response:
+    binding = {"apiVersion": "v1", "kind": "Binding", "metadata": {"name": name}, "target": {"name": node}}
+    return api.send("POST", api.path("Pod", f"{name}/binding", namespace), binding, dryRun="All")
+
+
+def test_older_pod_can_be_debugged_and_is_bound_only_in_the_region(api: Api, cluster: Cluster) -> None:
+    def debug(image: str, status: int) -> str:
+        return cluster.kubectl("debug", "-n", "older", "db", "--profile=restricted", "--image", image, status=status).stderr
+
+    assert "RP-301" in debug(FOREIGN, 1)  # the pod's own image, but one more use of it
+    debug(ALLOWED, 0)
+    api.patch("Pod", "queued", {"spec": {"schedulingGates": None}}, "older", dryRun="All")
+    assert bind(api, "queued", "older", "de-fra-1-a").denied("RP-102")
+    for name in ("db", "queued"):
+        api.delete("Pod", name, "older", gracePeriodSeconds=0)
+
+
+def test_saved_pod_of_a_tenant_workload_can_be_created_again(api: Api) -> None:
+    api.create(custom_resource("TenantWorkload", "shop", {"template": {"spec": pod_spec(ALLOWED)}}), "acme")
+    wait_for_current(api, "TenantWorkload", "shop", namespace="acme")
+    saved = api.items("Pod", "acme", labelSelector="rempart.dev/workload=shop")[0]
+    assert field(saved, "spec.topologySpreadConstraints.0.matchLabelKeys")
+    restored = dry_run(api, pod("restored", saved["spec"] | {"nodeName": ""}, labels=saved["metadata"]["labels"]), "acme").checked()
+    selector = "spec.topologySpreadConstraints.0.labelSelector"
+    assert field(restored, selector) == field(saved, selector)
+
+
+def test_status_names_the_workloads_whose_injected_sidecar_is_denied(api: Api, site: Site) -> None:
+    sidecar = ('[JSONPatch{op: "add", path: "/spec/containers/-", value: Object.spec.containers{name: "proxy", '
+               f'image: "{FOREIGN}", securityContext: object.spec.containers[0].securityContext}}}}]')
+    pods = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
+    injector = {"reinvocationPolicy": "Never", "mutations": [{"patchType": "JSONPatch", "jsonPatch": {"expression": sidecar}}],
+                "matchConstraints": {"resourceRules": [pods], "objectSelector": {"matchLabels": {"mesh": "on"}}}}
+    for kind, spec in (("MutatingAdmissionPolicy", injector), ("MutatingAdmissionPolicyBinding", {"policyName": "mesh"})):
+        api.create({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "metadata": {"name": "mesh"}, "spec": spec})
+    wait_until("the injection", lambda: dry_run(api, pod("try", pod_spec(ALLOWED), labels={"mesh": "on"}), "meshed").denied("RP-301"))
+    for kind in ("Deployment", "StatefulSet", "DaemonSet"):
+        meshed = workload(kind, kind.lower(), pod_spec(ALLOWED))
+        meshed["spec"]["template"]["metadata"]["labels"]["mesh"] = "on"
+        api.create(meshed, "meshed")
+    template = {"spec": pod_spec(ALLOWED, restartPolicy="Never", hostPID=True)}
+    api.create({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "host"}, "spec": {"template": template}}, "acme")
+    api.create(workload("Deployment", "no-account", pod_spec(ALLOWED, serviceAccountName="missing")), "acme")  # not Rempart's denial
+
+    region = api.wait_for_field("SovereignRegion", "france", "status.deniedWorkloads.count", 4)
+    assert {one["workload"]: one["rule"] for one in region["status"]["deniedWorkloads"]["first"]} == {
+        "Deployment meshed/deployment": "RP-301", "StatefulSet meshed/statefulset": "RP-301", "DaemonSet meshed/daemonset": "RP-301",
+        "Job acme/host": "RP-706"}
+    assert condition(region, "Ready")["status"] == "True"
+    assert "StatefulSet meshed/statefulset: RP-301 spec.containers[name=proxy].image" in site.status()
+    assert 'rempart_denied_workload{region="france",rule="RP-301",workload="Deployment meshed/deployment"} 1' in site.metrics()
+
+    api.delete("MutatingAdmissionPolicyBinding", "mesh")
+    api.delete("Job", "host", "acme")
+    api.wait_for("SovereignRegion", "france", lambda one: "deniedWorkloads" not in one["status"])
+    assert "rempart_denied_workload{" not in site.metrics()
+
+
+def test_exception_is_refused_for_a_mistake(api: Api, site: Site) -> None:
+    for flags, words in ((("--rule", "RP-101", "-n", "acme"), "cannot be waived"), (("--rule", "RP-399", "-n", "acme"), "no rule"),
+                         (("--rule", "RP-301", "-n", "acne"), "does not govern"), (("--rule", "RP-301"), "name the namespace")):
+        assert words in site.waive("--for", "1d", *flags, status=2)
+    entry = {"name": "x", "rule": "RP-102", "namespace": "acme", "reason": "why", "until": "2100-01-01T00:00:00Z"}
+    assert api.send("PATCH", api.path("SovereignRegion", "france"), {"spec": {"exceptions": [entry]}}).denied("spec.exceptions[0].rule")
+    assert "rule: RP-301" in site.waive("--rule", "rp-301", "-n", "acme", "--for", "1d", "--dry-run")
+    assert "exceptions" not in api.get("SovereignRegion", "france")["spec"]
+
+
+def test_everything_agrees_on_an_exception_until_it_ends(api: Api, site: Site) -> None:
+    def check(name: str) -> int:
+        manifest = json.dumps(workload("Deployment", name, pod_spec(FOREIGN)))
+        return site.cluster.rempart("check", "-n", "waived", "-", stdin=manifest, status=None).status
+
+    site.waive("--rule", "RP-301", "-n", "waived", "--workload", "deployment/db", "--for", "30d")
+    api.create(workload("Deployment", "db", pod_spec(FOREIGN)), "waived")
+    wait_for_rollout(api, "Deployment", "db", "waived")
+    assert dry_run(api, workload("Deployment", "db-backup", pod_spec(FOREIGN)), "waived").denied("RP-301")
+    assert dry_run(api, workload("Deployment", "db", pod_spec(FOREIGN)), "acme").denied("RP-301")
+    assert dry_run(api, pod("db", pod_spec(FOREIGN, nodeName="de-fra-1-a")), "waived").denied("RP-101")
+    assert (check("db"), check("db-backup")) == (0, 1)
+    site.cluster.rempart("enforce", "france", "--dry-run")
+    region = api.wait_for_field("SovereignRegion", "france", "status.audit.waived.0.count", 1)
+    assert field(region, "status.audit.violations") == 0 and condition(region, "ExceptionsEnding")["status"] == "False"
+    assert "waived.db.rp-301 (RP-301, waived/db)" in str(site.checks()["rules"]["leftOut"])
+    assert "waived.db" not in str(site.checks()["placement"])
+    assert ["mirror pending" in site.report(*flags) for flags in ((), ("-n", "waived"), ("-n", "acme"))] == [True, True, False]
+
+    (running,) = api.items("Pod", "waived")
+    site.waive("--rule", "RP-301", "-n", "waived", "--workload", "db", "--for", "20s")
+    api.wait_for_condition("SovereignRegion", "france", "ExceptionsEnding", message=f"Pod waived/{running['metadata']['name']}")
+    assert 'exception="waived.db.rp-301",needed="true"' in site.metrics()
+    wait_until("its end", lambda: dry_run(api, pod("db-0", pod_spec(FOREIGN)), "waived").denied("RP-301"))
+    api.wait_for_field("SovereignRegion", "france", "status.audit.violations", 1)
+    assert check("db") == 1
+    assert "deletionTimestamp" not in api.get("Pod", running["metadata"]["name"], "waived")["metadata"]
+    api.patch("Deployment", "db", {"metadata": {"labels": {"team": "a"}}}, "waived")
+    api.delete("Deployment", "db", "waived")
+    site.cluster.rempart("exception", "remove", "france", "waived.db.rp-301")
+    api.wait_for_field("SovereignRegion", "france", "status.audit.violations", 0)
+
+
+def test_exception_in_every_namespace_passes_the_self_test_and_is_overdue_without_the_operator(api: Api, site: Site) -> None:
+    until = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=25)).strftime("%Y-%m-%dT%H:%M:%SZ")
+    entries = [{"name": name, "rule": "RP-301", "namespace": name, "reason": "from Git", "until": until}
+               for name in ("acme", "older", "meshed", "waived")]
+    api.patch("SovereignRegion", "france", {"spec": {"exceptions": entries}})
+    wait_for_current(api, "SovereignRegion", "france")
+    assert "RP-301" in field(api.get("SovereignRegion", "france"), "status.gate.notProbed")
+    site.operator.stop()
+    try:
+        wait_until("the overdue exception", lambda: "still waives" in site.checks()["admission-policies"]["message"], timeout=120)
+        assert site.checks()["admission-policies"]["result"] == "Violated" and site.checks()["rules"]["result"] != "Holds"
+    finally:
+        site.operator.start()
+    wait_until("the denial", lambda: dry_run(api, pod("try", pod_spec(FOREIGN)), "acme").denied("RP-301"))
+
+
+def test_first_requests_after_an_api_server_restart_get_their_verdicts(api: Api, site: Site) -> None:
+    site.operator.stop()
+    try:
+        site.cluster.restart_api_server()
+        dry_run(api, pod("try", pod_spec(ALLOWED)), "acme").checked()
+        dry_run(api, workload("Deployment", "try", pod_spec(ALLOWED)), "acme").checked()
+        assert dry_run(api, pod("try", pod_spec(FOREIGN)), "acme").denied("RP-301")
+        assert bind(api, "try", "acme", "de-fra-1-a").denied("RP-102")
+        assert not [one["metadata"]["name"] for one in api.items("ValidatingAdmissionPolicy", labelSelector="rempart.dev/region")
+                    if "paramKind" in one["spec"]]
+    finally:
+        site.operator.start()

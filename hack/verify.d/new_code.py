@@ -15,7 +15,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BASE = "c21a263e05468f333b4710b97ff4489e33cd1aa6"
 # `hack/verify --fast` runs clang-tidy only over what is new or changed since this later commit.
-FAST_TIDY_BASE = "8533f30ffedc392a7a8057e3e3086cac1d24f833"
+FAST_TIDY_BASE = "ad0c7acf41b068f82ed5c2ace7d4942914ba7afe"
 PLACE = re.compile(r"^\s*(#\s*include\b.*|(using )?namespace\b.*)$", re.MULTILINE)
 COMMENT = re.compile(r"(^|\s)//.*$", re.MULTILINE)
 # A character or comment, which may hold a quote; or adjacent string literals.

@@ -235,8 +235,18 @@ class DifferentialTest : public GateTest {
   // In Warn mode the server says nothing of a value of the wrong type.
   bool IsReadable(const Kind& kind, const Json& object) const {
     const auto found = rules::Judge(table_, declared_.rules.language, parameters_, {kind.gate, &object});
-    return object.value("metadata", Json()).is_object() &&
-           std::ranges::none_of(found, [](const auto& one) { return one.message.contains("(unreadable)"); });
+    // A field of the wrong type, which only these CRDs without a schema accept, cannot be compared even with itself.
+    const Json request = {{"operation", "UPDATE"}, {"userInfo", {{"username", "a"}}}};
+    if (!object.value("metadata", Json()).is_object()) return false;
+    Json before = object;
+    if (!before["metadata"]["annotations"].is_object()) before["metadata"]["annotations"] = Json::object();
+    before["metadata"]["annotations"]["note"] = "before";
+    const auto unchanged =
+        rules::Judge(table_, declared_.rules.language, parameters_, {kind.gate, &object, &before, &request});
+    return std::ranges::none_of(found, [](const auto& one) { return one.message.contains("(unreadable)"); }) &&
+           std::ranges::all_of(unchanged, [&](const auto& one) {
+             return std::ranges::find(table_, one.rule, &rules::Rule::id)->needs_request;
+           });
   }
   // Each policy takes effect in its own time.
   bool AwaitPolicyOf(const Kind& kind, std::uint64_t seed) {

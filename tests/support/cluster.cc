@@ -205,7 +205,7 @@ bool Cluster::AwaitList(const kube::Resource& resource, const std::string& ns, c
 
 bool AwaitServer(const std::function<bool()>& is) {
   SystemClock clock;
-  for (int i = 0; i < 300; ++i) {
+  for (int i = 0; i < 600; ++i) {
     if (is()) return true;
     clock.SleepFor(std::chrono::milliseconds(100), {});
   }

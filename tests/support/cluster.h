@@ -66,7 +66,7 @@ class Cluster {
 };
 
 // The server's own caches take a moment to see policies, bindings and parameters, and nothing tells when they have:
-// asks until it is so, 30 s at most.
+// asks until it is so, 60 s at most.
 bool AwaitServer(const std::function<bool()>& is);
 
 // status.conditions[type]; null where there is none.

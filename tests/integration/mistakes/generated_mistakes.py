@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from functools import partial
 
 from field_edits import FieldEdits
-from live_region import LiveRegion
+from live_region import NODE_LABEL, PARIS, LiveRegion
 
 from lib.api import Object, Objects, Response, condition, field, load
 from lib.chart import NAMESPACE
@@ -22,6 +22,7 @@ Mistake = Callable[[LiveRegion, ExitStack], None]
 MEANS_HARM = {
     r"Release/.* aborted mistyped": "an abort withdraws the release's images, and only `release resume` starts a new attempt",
     r"Release/.* attempt (mistyped|highest)": "it starts a new attempt, and attempts cannot be taken back",
+    r"SovereignRegion/spec namespaceSelector.* set to DoesNotExist": "it puts every namespace without that label into the region, the platform's too",
 }
 
 
@@ -116,6 +117,8 @@ def replace_nodes(live: LiveRegion, _: ExitStack) -> None:
     live.wait("a cluster without pods", no_pod_is_bound)
     live.create_nodes()
     live.attest()
+    # Only the operator qualifies a node, and the second mistake of a pair may stop it.
+    live.wait("the new nodes to qualify", lambda: len(live.api.items("Node", labelSelector=f"{NODE_LABEL}region")) == len(PARIS))
 
 
 def expire_attestations(live: LiveRegion, undo: ExitStack) -> None:

@@ -192,10 +192,8 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
       airlocks_(
           services, memory, verifications_, external_,
           {[this, workload](const kube::ObjectKey& key) { (IsPlain(key) ? *enqueue_follower_ : workload).Now(key); },
-           [this, &caches = services.caches](const api::Airlock& airlock, const auto&... plan) {
-             const Duration delay = AdmissionDelay(caches, airlock);
-             for (const std::string& ns : due_images_.Update(airlock, plan...))
-               enqueue_due_images_->After(delay, {"", ns});
+           [this](const auto&... plan) {
+             for (const std::string& ns : due_images_.Update(plan...)) enqueue_due_images_->Now({"", ns});
            }}) {
   services.watches.Add(api::kAirlocks, memory.stores.airlocks, {.optional = true});
   services.watches.Add(api::kReleases, memory.stores.releases, {.optional = true});

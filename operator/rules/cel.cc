@@ -181,8 +181,6 @@ std::string Print(const Node& node) {
       return Joined(node, " <= ");
     case Op::kSize:
       return Of(node, 0) + ".size()";
-    case Op::kLiteralMap:
-      return fmt::format("dyn({})", node.text);
   }
   return "false";  // not reached; a rule that is false refuses
 }

@@ -462,8 +462,6 @@ Value Evaluator::Of(const Node& node) {
       const auto list = ElementsOf(Child(node, 0));
       return list ? Value(std::int64_t{std::ssize(*list)}) : Value(Failed{});
     }
-    case Op::kLiteralMap:
-      break;
   }
   return Failed{};
 }

@@ -66,7 +66,6 @@ enum class Op : std::uint8_t {
   kSum,            // of[0] + of[1]; an overflow is an error
   kAtMost,         // of[0] <= of[1]
   kSize,           // of the list of[0]
-  kLiteralMap,     // `text` is its CEL, so only the API server can evaluate it.
 };
 
 struct Node;

@@ -35,10 +35,12 @@ Policy TokenExpiryPolicyOf(const Rule& rule, const api::SovereignRegion& region,
 // do not fit into the policy, it fails open instead, and the audit reports what got in.
 Policy VolumePolicyOf(const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
                       const PolicyContext& context) {
-  const GateRequests& requests = RequestsOf(Gate::kVolumes);
-  Policy policy = context.governed ? InlinedPolicyOf(requests, rules, region, context,
-                                                     ParametersOf(region, {}, {}, *context.governed))
-                                   : PolicyOf(requests, rules, region, context);
+  Json parameters = {{"spec", Json::object()}};
+  if (context.governed) {
+    Json& namespaces = parameters["spec"]["namespaces"] = Json::object();
+    for (const std::string& name : *context.governed) namespaces[name] = true;
+  }
+  Policy policy = InlinedPolicyOf(RequestsOf(Gate::kVolumes), rules, region, context, parameters);
   if (policy.policy["spec"].contains("paramKind")) policy.policy["spec"]["failurePolicy"] = "Ignore";
   return policy;
 }

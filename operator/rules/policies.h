@@ -2,7 +2,6 @@
 // the parameters that they look things up in. Pure; any thread.
 #pragma once
 
-#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -31,8 +30,6 @@ struct PolicyContext {
   RuleContext rules;
   std::string own_namespace;
   std::optional<std::vector<std::string>> governed{};  // the region's namespaces, if known
-  // The region's PerimeterParameters, if known. A policy then has their values in it where they fit, and needs none.
-  std::shared_ptr<const Json> parameters{};
 
   // For the operator that the server knows by this name; a service account tells the namespace, any other user none.
   static PolicyContext Of(const std::string& operator_user);

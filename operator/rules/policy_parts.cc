@@ -1,7 +1,6 @@
 #include "operator/rules/policy_parts.h"
 
 #include <algorithm>
-#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 
@@ -60,26 +59,6 @@ Json Actions(api::RegionRules::Enforcement enforcement) {
   return Json::array({"Deny", "Audit"});
 }
 
-Json ValidationsOfAll(const std::vector<Rule>& rules, const Bool& free, const api::SovereignRegion& region) {
-  std::vector<const Rule*> pointers;
-  pointers.reserve(rules.size());
-  for (const Rule& rule : rules) pointers.push_back(&rule);
-  return ValidationsOf(pointers, free, region);
-}
-
-// Returns nullopt if the values do not fit: then the rules would no longer share one match condition. A policy that
-// needs parameters for one rule gains nothing by values in the others.
-std::optional<Json> InlinedValidationsOf(std::vector<Rule> rules, const Bool& free, const api::SovereignRegion& region,
-                                         const Json& parameters) {
-  for (Rule& rule : rules) {
-    const auto holds = InlineParameters(rule.holds, parameters, AbsentParameter::kIsEmpty);
-    if (!holds) return std::nullopt;
-    rule.holds = *holds;
-  }
-  Json validations = ValidationsOfAll(rules, free, region);
-  return validations.contains("matchConditions") ? std::optional(std::move(validations)) : std::nullopt;
-}
-
 }  // namespace
 
 Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& region) {
@@ -101,12 +80,15 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
                 const PolicyContext& context) {
   const std::string name = api::GateObjectName(region.meta.key.name, requests.name);
   std::vector<Rule> waived;
+  std::vector<const Rule*> pointers;
   std::vector<api::RuleException> exceptions;
+  waived.reserve(rules.size());
   for (const Rule* rule : rules) {
     waived.emplace_back(*rule).holds = rule->holds || IsExcepted(*rule, rule->exceptions);
+    pointers.push_back(&waived.back());
     exceptions.insert(exceptions.end(), rule->exceptions.begin(), rule->exceptions.end());
   }
-  const bool has_lookups = std::ranges::any_of(rules, [](const Rule* rule) { return Uses(rule->holds, "params"); });
+  const bool with_parameters = std::ranges::any_of(rules, [](const Rule* rule) { return Uses(rule->holds, "params"); });
 
   // A cluster that is only looked at, or warned, must not come to harm by the gate: what is amiss with the policy
   // itself (parameters that are missing, their definition gone) would otherwise be refused in every mode.
@@ -118,14 +100,10 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
   // ValidationsOf limits the length of a message by the region's mode.
   std::optional<api::SovereignRegion> in_own_mode;
   if (requests.mode == GateRequests::Mode::kOfIdentity) in_own_mode.emplace(region).rules.enforcement = mode;
-  const api::SovereignRegion& in_mode = in_own_mode ? *in_own_mode : region;
-  const auto inlined = has_lookups && context.parameters
-                           ? InlinedValidationsOf(waived, requests.free, in_mode, *context.parameters)
-                           : std::nullopt;
-  spec.update(inlined ? *inlined : ValidationsOfAll(waived, requests.free, in_mode));
+  spec.update(ValidationsOf(pointers, requests.free, in_own_mode ? *in_own_mode : region));
   Json binding = {{"policyName", name}, {"validationActions", Actions(mode)}};
   if (Json match = MatchResources(requests, region, context); !match.is_null()) binding["matchResources"] = match;
-  if (has_lookups && !inlined) {
+  if (with_parameters) {
     // If it cannot find the parameters' kind, as after its restart, the API server denies all that the policy matches,
     // before it reads the binding (k8s.io/apiserver, plugin/policy/validating/dispatcher.go).
     if (binding.contains("matchResources")) spec["matchConstraints"].update(binding["matchResources"]);
@@ -146,9 +124,14 @@ Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& re
 
 Policy InlinedPolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules,
                        const api::SovereignRegion& region, const PolicyContext& context, const Json& parameters) {
-  PolicyContext with_values = context;
-  with_values.parameters = std::make_shared<const Json>(parameters);
-  return PolicyOf(requests, rules, region, with_values);
+  std::vector<Rule> inlined;
+  std::vector<const Rule*> pointers;
+  inlined.reserve(rules.size());
+  for (const Rule* rule : rules) {
+    inlined.emplace_back(*rule).holds = InlineParameters(rule->holds, parameters).value_or(rule->holds);
+    pointers.push_back(&inlined.back());
+  }
+  return PolicyOf(requests, pointers, region, context);
 }
 
 bool EnforcesSelector(const api::SovereignRegion& region, const PolicyContext& context) {

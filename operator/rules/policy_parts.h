@@ -23,7 +23,7 @@ Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& re
 Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
                 const PolicyContext& context);
 
-// Like PolicyOf, with these as PolicyContext::parameters.
+// Like PolicyOf, with the values of `parameters` written into the policy where they fit.
 Policy InlinedPolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules,
                        const api::SovereignRegion& region, const PolicyContext& context, const Json& parameters);
 

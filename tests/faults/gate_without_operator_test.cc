@@ -137,10 +137,12 @@ TEST_P(GateWithoutOperator, RefusesMendsAndLetsIn) {
     ASSERT_THAT(level->body, HasSubstr(R"("pod-security.kubernetes.io/enforce":"restricted")"));
     if (std::chrono::steady_clock::now() >= end) break;
   }
-  // The policies have the values in them.
+  // Without its parameters the gate knows nothing, and so lets nothing in.
   ASSERT_TRUE(cluster.Delete(api::kPerimeterParameters, {"", region.id()}));
-  EXPECT_TRUE(make(api::kPods, pod_with(Json::object())));
-  EXPECT_FALSE(make(api::kPods, refused.at("RP-101")));
+  EXPECT_TRUE(AwaitServer([&] {
+    const auto answer = make(api::kPods, pod_with(Json::object()));
+    return !answer && answer.error().message.contains("no params found");
+  }));
   EXPECT_TRUE(cluster.Delete(api::kNodes, {"", foreign}));
   EXPECT_TRUE(cluster.Delete(api::kNamespaces, {"", home}));
 }

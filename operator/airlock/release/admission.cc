@@ -205,13 +205,6 @@ std::string FindDependent(const api::Release& release, const cache::Caches& cach
   return FindImageUser(release, Enforces(region) && RequiresRelease(region), caches, stores);
 }
 
-Duration AdmissionDelay(const cache::Caches& caches, const api::Airlock& airlock) {
-  // It reloads changed policies once a second, and compiles them. No event reports that.
-  constexpr Duration kPolicyReload = std::chrono::milliseconds(2500);
-  const auto region = caches.regions.Get({"", airlock.region});
-  return Enforces(region) && RequiresRelease(region) ? kPolicyReload : Duration::zero();
-}
-
 api::Condition CheckEnforcement(const api::Airlock& airlock, const cache::Caches& caches, api::Language language) {
   using api::Say;
   api::Condition condition{"WavesEnforced", "False", "", ""};

@@ -39,9 +39,6 @@ std::string FindUser(const api::Release& release, const cache::Caches& caches, c
 // Returns a user of the release that its deletion would harm. Where RP-303 is not enforced, only TenantWorkloads count.
 std::string FindDependent(const api::Release& release, const cache::Caches& caches, const Stores& stores);
 
-// How long the API server needs to admit a wave's images after the wave has started. Helm would be denied until then.
-Duration AdmissionDelay(const cache::Caches& caches, const api::Airlock& airlock);
-
 // The Airlock's condition WavesEnforced.
 api::Condition CheckEnforcement(const api::Airlock& airlock, const cache::Caches& caches, api::Language language);
 

@@ -268,7 +268,6 @@ Json ListPolicies(const std::vector<api::SovereignRegion>& regions, const Qualif
     rules::PolicyContext its_context = ContextOf(region, places, context, current.now);
     its_context.rules.other_regions = OthersHaveNodes(region, regions, nodes);
     if (current.governed) its_context.governed = current.governed(region.meta.key.name);
-    if (current.parameters) its_context.parameters = current.parameters(region.meta.key.name);
     region.meta.uid.clear();  // an annotation would name it
     if (const auto its = nodes.find(region.meta.key.name); its != nodes.end())
       items.push_back(rules::ParametersOf(region, its->second));

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include "operator/api/sovereign_region.h"
 #include "operator/cli/manifests/check.h"
@@ -28,7 +27,6 @@ std::vector<std::string> ReleasedDigestsIn(const Json& parameters);
 // What the operator writes into a region's policies, as far as it can be read.
 struct CurrentState {
   std::function<std::optional<std::vector<std::string>>(const std::string& region)> governed{};
-  std::function<std::shared_ptr<const Json>(const std::string& region)> parameters{};
   std::optional<WallTime> now{};
 };
 // The policies, bindings and parameters that the operator keeps for these regions, as one List that kubectl takes,

@@ -211,11 +211,6 @@ CommandResult RunPoliciesCommand(const PoliciesArguments& arguments, PluginConte
     return target ? std::optional(target->namespaces.governed) : std::nullopt;
   };
   deps.current.now = context.clock().Now();
-  deps.current.parameters = [&](const std::string& region) -> std::shared_ptr<const Json> {
-    const auto reply = cluster.api().Get(api::kPerimeterParameters, {"", region}, {});
-    auto parameters = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
-    return parameters ? std::make_shared<const Json>(*std::move(parameters)) : nullptr;
-  };
   deps.mutates = [&]() -> Result<bool> { return kube::IsServed(cluster.api(), api::kMutatingPolicies, {}); };
   return Policies(arguments, deps);
 }

@@ -24,7 +24,6 @@ std::vector<Wanted> WantedObjects(const GateObservation& observed, rules::Policy
                     rules::ParametersOf(*observed.region, observed.qualified_nodes, observed.releases.released,
                                         observed.namespaces)});
   rules::AddReleaseParameters(*observed.region, observed.releases, wanted.back().object);
-  context.parameters = std::make_shared<const Json>(wanted.back().object);
   if (observed.mutation_served) {
     for (auto& [name, policy, binding] : rules::MutationsOf(*observed.region, context)) {
       wanted.push_back({api::GateKind::kMutation, name, std::move(policy)});

@@ -185,17 +185,3 @@ def test_exception_in_every_namespace_passes_the_self_test_and_is_overdue_withou
     finally:
         site.operator.start()
     wait_until("the denial", lambda: dry_run(api, pod("try", pod_spec(FOREIGN)), "acme").denied("RP-301"))
-
-
-def test_first_requests_after_an_api_server_restart_get_their_verdicts(api: Api, site: Site) -> None:
-    site.operator.stop()
-    try:
-        site.cluster.restart_api_server()
-        dry_run(api, pod("try", pod_spec(ALLOWED)), "acme").checked()
-        dry_run(api, workload("Deployment", "try", pod_spec(ALLOWED)), "acme").checked()
-        assert dry_run(api, pod("try", pod_spec(FOREIGN)), "acme").denied("RP-301")
-        assert bind(api, "try", "acme", "de-fra-1-a").denied("RP-102")
-        assert not [one["metadata"]["name"] for one in api.items("ValidatingAdmissionPolicy", labelSelector="rempart.dev/region")
-                    if "paramKind" in one["spec"]]
-    finally:
-        site.operator.start()

@@ -44,33 +44,6 @@ TEST(Policies, MissingParametersDenyNoPodOrVolumeOutsideTheRegion) {
   }
 }
 
-TEST(Policies, OnlyThoseWhoseListsDoNotFitNeedParameters) {
-  const auto with_parameters = [](int nodes, int digests) {
-    std::vector<std::string> names, released, policies;
-    names.reserve(static_cast<std::size_t>(nodes));
-    released.reserve(static_cast<std::size_t>(digests));
-    for (int i = 0; i < nodes; ++i) names.push_back(fmt::format("scw-production-default-{:08}", i));
-    for (int i = 0; i < digests; ++i) released.push_back(fmt::format("sha256:{:064}", i));
-    Json parameters = ParametersOf(test::Region(), names, released, {"acme"});
-    AddReleaseParameters(test::Region(), {.staged = true, .restricted = {{test::kDigest, {}}}}, parameters);
-    PolicyContext context = test::Context();
-    context.rules.staged_releases = true;
-    context.governed = {"acme"};
-    context.parameters = std::make_shared<const Json>(std::move(parameters));
-    for (const auto& all : {PoliciesOf(test::Region(), context), TemplatePoliciesOf(test::Region(), context),
-                            ReleasePoliciesOf(test::Region(), context)}) {
-      for (const auto& [name, policy, binding] : all) {
-        EXPECT_EQ(policy["spec"].contains("paramKind"), binding["spec"].contains("paramRef")) << name;
-        if (policy["spec"].contains("paramKind")) policies.push_back(name.substr(7, name.find('.', 7) - 7));
-      }
-    }
-    return policies;
-  };
-  EXPECT_THAT(with_parameters(1'000, 200), ElementsAre());
-  EXPECT_THAT(with_parameters(3, 5'000), ElementsAre("pods", "templates", "crontemplates", "workloadtemplates"));
-  EXPECT_THAT(with_parameters(5'000, 3), ElementsAre("pods", "bindings", "templates", "crontemplates"));
-}
-
 TEST(Policies, ThoseOfIdentityHaveTheirOwnModeAndSkipClusterScopedObjects) {
   auto region = test::Region();
   region.rules.access.identity = {.issuers = {{"customers", "acme:"}}};

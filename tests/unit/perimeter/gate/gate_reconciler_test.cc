@@ -158,9 +158,7 @@ TEST_F(GateReconcilerTest, OnlyWhatDiffersIsWritten) {
   Put(Region());
   Look();
   caches.nodes.Put(Next(Labelled(Node("n1"))));
-  EXPECT_THAT(Look(), ElementsAre("replace perimeterparameters france",
-                                  "replace validatingadmissionpolicies france.pods.rempart.dev",
-                                  "replace validatingadmissionpolicies france.bindings.rempart.dev"));
+  EXPECT_THAT(Look(), ElementsAre("replace perimeterparameters france"));
   auto region = Region();
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
   Put(region);

@@ -138,10 +138,11 @@ use_go() {
   export PATH GOTOOLCHAIN=local GOWORK=off
 }
 
-# The linker's flags of the cluster's programs: small, and they say their true version.
+# tool_ldflags [VERSION]: the linker's flags of the cluster's programs: small, and they say their true version.
+# shellcheck disable=SC2120  # hack/bootstrap passes one
 tool_ldflags() {
   local kubernetes helm package flags='-s -w'
-  kubernetes=$(module_version k8s.io/kubernetes)
+  kubernetes=${1:-$(module_version k8s.io/kubernetes)}
   helm=$(module_version helm.sh/helm/v3)
   local digits=${kubernetes#v}
   local major=${digits%%.*} minor=${digits#*.}
@@ -175,7 +176,14 @@ install_control_plane() {
     groups=(kwok)
     [[ -x $CLUSTER_PREBUILT/kube-controller-manager && -x $CLUSTER_PREBUILT/kube-scheduler ]] || groups+=(controllers)
   fi
+  [[ ! ${CLUSTER_VERSION:-} ]] || groups+=(kubernetes)
   "$ROOT/hack/bootstrap" --quiet "${groups[@]}"
+}
+
+# kubernetes_dir: where `hack/bootstrap kubernetes` puts the API server, controller manager and scheduler of CLUSTER_VERSION
+kubernetes_dir() {
+  [[ ${CLUSTER_VERSION:-} =~ ^1\.[0-9]+\.[0-9]+(-[a-z]+\.[0-9]+)?$ ]] || die 'set CLUSTER_VERSION to a Kubernetes release, such as 1.37.3'
+  say "$CACHE/tools/kubernetes-$CLUSTER_VERSION"
 }
 
 # python_list NAME: pip's requirements, with hashes, of what hack/verify runs (checkers) and of what tests/clients drives (clients)
@@ -241,6 +249,10 @@ project_version() { sed -nE 's/^project\(rempart VERSION ([0-9.]+).*/\1/p' "$ROO
 # flux_dir: where flux-sync is, which applies a folder with Flux's own libraries
 FLUX_MODULE=$ROOT/tests/integration/flux-sync
 flux_dir() { say "$CACHE/tools/flux-$(cat "$FLUX_MODULE"/{go.mod,main.go} | cksum | cut -d' ' -f1)"; }
+
+# operators_dir: where `hack/bootstrap operators` puts the programs and manifests of third-party operators
+OPERATORS_MODULE=$ROOT/tests/e2e/operators
+operators_dir() { say "$CACHE/tools/operators-$(cksum <"$OPERATORS_MODULE/go.mod" | cut -d' ' -f1)"; }
 
 # oidc_dir: where `hack/bootstrap oidc` puts the npm packages of the tests' OIDC provider, if there is npm
 OIDC_PACKAGE=$ROOT/tests/integration/oidc-provider

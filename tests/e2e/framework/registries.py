@@ -69,7 +69,7 @@ class Registries:
         chart = self.run("crane", "digest", "--full-ref", f"{self.region.host}/{repository}:{version}")
         self.run("cosign", "sign", "--yes", "--key=cosign.key", "--signing-config=signing.json", "--trusted-root=root.json", chart)
 
-    def _push(self, name: str, root: Path, config: Object) -> str:
+    def push(self, name: str, root: Path, config: Object) -> str:
         """Packs `root` as hack/package does, but with faster compression. Returns the reference by digest."""
         layout = temp_dir("layout")
         (layout / "blobs/sha256").mkdir(parents=True)
@@ -89,7 +89,7 @@ class Registries:
             run("strip", "-o", program, BIN / program.name)
         run(ROOT / "hack/image-root", root, *programs, "/usr/lib/softhsm/libsofthsm2.so")
         config = PACKAGING["last_stage"]((ROOT / "Dockerfile").read_text(), {"VERSION": version, "COMMIT": "unknown"})
-        return self._push(f"rempart/rempart-operator:{version}", root, config)
+        return self.push(f"rempart/rempart-operator:{version}", root, config)
 
     def _compile(self, name: str, *flags: str) -> Path:
         run("gcc", "-Os", "-s", *flags, "-o", self._folder / name, SOURCES / f"{name}.c")
@@ -101,7 +101,7 @@ class Registries:
         root = temp_dir("root")
         run(ROOT / "hack/image-root", root, self._compile("app"), *(f"/usr/bin/{name}" for name in ("bash", "cat", "curl", "getent", "sleep", "tar")))
         shutil.copy(SOURCES / "use-key", root / "usr/bin")
-        return self._push("acme/app:1", root, {"User": "65532:65532", "Entrypoint": ["app"], "Env": ["PATH=/usr/bin", "VERSION=1"]})
+        return self.push("acme/app:1", root, {"User": "65532:65532", "Entrypoint": ["app"], "Env": ["PATH=/usr/bin", "VERSION=1"]})
 
     def push_static(self, program: Path, *files: Path) -> str:
         """Pushes an image with /PROGRAM, and these files at their own paths."""
@@ -110,4 +110,4 @@ class Registries:
         for file in files:
             (root / file.parent.relative_to("/")).mkdir(parents=True, exist_ok=True)
             shutil.copy(file, root / file.relative_to("/"))
-        return self._push(f"system/{program.name}:1", root, {"User": "65532:65532", "Entrypoint": [f"/{program.name}"]})
+        return self.push(f"system/{program.name}:1", root, {"User": "65532:65532", "Entrypoint": [f"/{program.name}"]})

@@ -85,6 +85,12 @@ std::optional<std::vector<Value>> ElementsOf(const Value& value) {
   return list;
 }
 
+Value ElementAt(const Value& value, std::size_t index) {
+  const auto list = ElementsOf(value);
+  if (!list) return Failed{};
+  return index < list->size() ? (*list)[index] : Value(Absent{});
+}
+
 // What a loop goes through: a list's elements, a map's keys.
 std::optional<std::vector<Value>> RangeOf(const Value& value) {
   if (auto list = ElementsOf(value)) return list;
@@ -358,6 +364,8 @@ Value Evaluator::Of(const Node& node) {
     case Op::kField:
       return Member(Child(node, 0), node.text);
     case Op::kKey: {
+      if (const Node& index = *node.of[1]; index.op == Op::kLiteralNumber)
+        return ElementAt(Child(node, 0), static_cast<std::size_t>(index.number));
       const auto key = TextOf(node, 1);
       return key ? Member(Child(node, 0), *key) : Value(Failed{});
     }

@@ -64,7 +64,20 @@ Bool WasOffender(const Rule& rule, const Text& offender) {
   return was;
 }
 
+// The API server's time to compile an expression grows with the square of its length, and the offenders in a whole spec
+// are a long expression. So one loop finds those of both objects.
+Bool KeepsOffendersInSpec(const Rule& rule) {
+  const List new_and_old = MapEach(ListOf({It(), OldObject()["spec"]}),
+                                   [&](const Item& spec) { return Replace(rule.offenders, "it", spec); });
+  return All(ListOf({new_and_old}), [](const Item& both) {
+    const auto at = [&](int index) { return both[Text{Integer(index)}].AsList(); };
+    return All(at(0), [&](const Item& one) { return In(one.AsText(), at(1)); });
+  });
+}
+
 Bool KeepsValue(const Rule& rule) {
+  if (rule.offenders.node && rule.subjects.size() == 1 && rule.subjects.front().ToString() == "spec")
+    return KeepsOffendersInSpec(rule);
   if (rule.offenders.node) return All(rule.offenders, [&](const Item& one) { return WasOffender(rule, one.AsText()); });
   if (rule.subjects.size() == 1 && !IsList(rule.subjects.front())) {
     const Item field = FieldAt(rule.subjects.front());

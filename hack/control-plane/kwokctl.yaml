@@ -37,6 +37,7 @@ componentsPatches:
   - {key: kubelet-client-certificate, value: @PKI@/admin.crt}
   - {key: kubelet-client-key, value: @PKI@/admin.key}
   - {key: kubelet-preferred-address-types, value: "InternalIP,Hostname"} # a simulated node has the latter alone
+  - {key: enable-aggregator-routing, value: "true"} # it calls a webhook's pod directly: no kube-proxy runs beside it
   # @OLD-ETCD@
   # @AUDIT@
   # @STATIC-POLICIES@
@@ -55,6 +56,7 @@ componentsPatches:
   - {key: cluster-signing-key-file, value: @PKI@/ca.key}
   - {key: kube-api-qps, value: "500"} # its default of 20 is what a test would wait for
   - {key: kube-api-burst, value: "1000"}
+  # @TYPE-CHECKS@
 - name: kube-scheduler
   extraArgs:
   - {key: leader-elect, value: "false"}

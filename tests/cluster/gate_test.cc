@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <set>
 
@@ -201,6 +202,12 @@ TEST_F(GateTest, TheServerHasNothingToSayOfThePolicies) {
     storage["encryptingDrivers"].push_back(entry);
   }
   Declare("Enforce", {{"network", {{"egress", Json::array({{{"cidr", "10.0.0.0/8"}}})}}}, {"storage", storage}});
+  // hack/test switches this controller off.
+  const std::string kubeconfig = cluster().kubeconfig();
+  const Process checker(
+      {std::filesystem::path(kubeconfig).replace_filename("bin/kube-controller-manager"), "--kubeconfig=" + kubeconfig,
+       "--leader-elect=false", "--secure-port=0", "--controllers=validatingadmissionpolicy-status-controller"},
+      {}, LogPath(id_ + "-type-checks.log"));
   const auto await_checked = [&](const std::string& label, const std::string& value) {
     std::vector<Json> policies;
     EXPECT_TRUE(cluster().AwaitList(

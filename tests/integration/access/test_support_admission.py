@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from support_region import ACCOUNTS, CORE, HOUR, NO_ADDRESS, NO_POD, OLD_ACCOUNT, RBAC, SPARE_ACCOUNT, Region, account, assert_denied, name_ending_in
 
-from lib.api import Api
+from lib.cluster import Cluster
 from lib.process import run
 from lib.wait import wait_until
 
@@ -165,11 +165,9 @@ class TestWithSupport:
     def test_other_accounts_are_untouched(self, region: Region) -> None:
         check_other_accounts_are_untouched(region)
 
-    def test_policies_have_no_type_warnings(self, api: Api) -> None:
-        for policy in ("support", "supporttokens", "supportpods", "access", "nodeproxy"):
-            checked = api.wait_for("ValidatingAdmissionPolicy", f"france.{policy}.rempart.dev",
-                                   lambda one: one["status"].get("observedGeneration") == one["metadata"]["generation"])
-            assert checked["status"]["typeChecking"] == {}
+    def test_policies_have_no_type_warnings(self, cluster: Cluster) -> None:
+        policies = ("support", "supporttokens", "supportpods", "access", "nodeproxy")
+        cluster.assert_no_type_warnings(*(f"france.{one}.rempart.dev" for one in policies))
 
 
 def test_account_names_stay_reserved_after_support_is_removed(region: Region) -> None:

@@ -71,8 +71,7 @@ def production_is_denied_while_the_canary_soaks(shop: Shop) -> None:
         assert dry_run(shop.tenant, {"apiVersion": "batch/v1", "kind": kind, "metadata": {"name": "try"}, "spec": body}, "shop-a").denied("RP-304")
     relabel = {"metadata": {"labels": {"wave": "canary"}}}
     assert shop.tenant.send("PATCH", shop.api.path("Namespace", "shop-a"), relabel, dryRun="All").denied("forbidden")
-    for policy in ("pods", "releases", "cronreleases"):
-        shop.api.wait_for_field("ValidatingAdmissionPolicy", f"france.{policy}.rempart.dev", "status.typeChecking", {})
+    shop.cluster.assert_no_type_warnings(*(f"france.{policy}.rempart.dev" for policy in ("pods", "releases", "cronreleases")))
     shop.operator.start()
 
 

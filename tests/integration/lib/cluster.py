@@ -100,6 +100,15 @@ class Cluster(ClusterClient):
     def restart_api_server(self) -> None:
         run(ROOT / "hack/cluster", "restart", self.name)
 
+    def assert_no_type_warnings(self, *policies: str) -> None:
+        """Runs the controller manager's type check, which hack/test switches off."""
+        with Process("type-checks", self.state / "bin/kube-controller-manager", f"--kubeconfig={self.kubeconfig}", "--leader-elect=false",
+                     "--secure-port=0", "--controllers=validatingadmissionpolicy-status-controller"):
+            for name in policies:
+                checked = self.api.wait_for("ValidatingAdmissionPolicy", name,
+                                            lambda one: one["status"].get("observedGeneration") == one["metadata"]["generation"])
+                assert checked["status"]["typeChecking"] == {}, name
+
     def down(self) -> None:
         if (CACHE / "clusters" / self.name).exists():
             run(ROOT / "hack/cluster", "down", self.name)

@@ -251,8 +251,8 @@ FLUX_MODULE=$ROOT/tests/integration/flux-sync
 flux_dir() { say "$CACHE/tools/flux-$(cat "$FLUX_MODULE"/{go.mod,main.go} | cksum | cut -d' ' -f1)"; }
 
 # operators_dir: where `hack/bootstrap operators` puts the programs and manifests of third-party operators
-OPERATORS_MODULE=$ROOT/tests/e2e/operators
-operators_dir() { say "$CACHE/tools/operators-$(cksum <"$OPERATORS_MODULE/go.mod" | cut -d' ' -f1)"; }
+OPERATORS=$ROOT/tests/e2e/operators
+operators_dir() { say "$CACHE/tools/operators-$(cat "$OPERATORS"/*/{go.mod,*.go} | cksum | cut -d' ' -f1)"; }
 
 # oidc_dir: where `hack/bootstrap oidc` puts the npm packages of the tests' OIDC provider, if there is npm
 OIDC_PACKAGE=$ROOT/tests/integration/oidc-provider

@@ -2,15 +2,15 @@
 import platform
 import shutil
 from pathlib import Path
-from urllib.parse import urlsplit
 
 import pytest
 
 from framework.installation import Installation
-from framework.node import CONTROL_PLANE, POD_TIMEOUT, Node
+from framework.node import POD_TIMEOUT, Node
 from framework.real_cluster import RealCluster, is_ready
 from framework.registries import PACKAGING, Registries
 from framework.tenant import Tenant
+from framework.third_party import allow_operator
 from lib.api import Api, ApiError, Object, field, load
 from lib.paths import ROOT, shell_path, temp_dir
 from lib.process import run
@@ -34,10 +34,14 @@ def push_postgres(registries: Registries) -> str:
     root = temp_dir("root")
     modules = [one for one in POSTGRES.glob("lib/*.so") if one.name != "llvmjit.so"]
     run(ROOT / "hack/image-root", root, *POSTGRES.glob("bin/*"), *modules, "/usr/bin/sh", "/usr/bin/locale")
+    programs = root / POSTGRES.relative_to("/") / "bin"  # they find their modules relative to themselves
+    programs.mkdir()
+    for one in POSTGRES.glob("bin/*"):
+        (root / "usr/bin" / one.name).rename(programs / one.name)
     shutil.copytree("/usr/share/postgresql/15", root / "usr/share/postgresql/15", ignore_dangling_symlinks=True)
     with (root / "etc/passwd").open("a") as users:
         users.write("postgres:x:26:26::/var/lib/postgresql:/bin/sh\n")
-    return registries.push("cloudnative-pg/postgresql:15", root, {"User": "26", "Env": ["PATH=/usr/bin"]}).replace("@", ":15@")
+    return registries.push("cloudnative-pg/postgresql:15", root, {"User": "26", "Env": [f"PATH={POSTGRES}/bin:/usr/bin"]}).replace("@", ":15@")
 
 
 def install_operator(api: Api, image: str) -> None:
@@ -48,6 +52,10 @@ def install_operator(api: Api, image: str) -> None:
     del container["resources"]["limits"]  # with a tenth of a busy core, it misses its startup probe
     api.apply(*objects, namespace="cnpg-system")
     api.wait_for_field("Deployment", "cnpg-controller-manager", "status.readyReplicas", 1, "cnpg-system", POD_TIMEOUT)
+
+
+def documented_policy() -> Object:
+    return load((ROOT / "docs/operators.md").read_text().partition("```yaml\n")[2].partition("```")[0])[0]
 
 
 class Database:
@@ -92,22 +100,13 @@ def second_node(cluster: RealCluster, registries: Registries, installation: Inst
     return node
 
 
-def allow(cluster: RealCluster, namespace: str, *images: str) -> None:
-    """Releases the images, and lets the namespace reach the API server, as docs/operators.md says."""
-    released = field(cluster.api.get("SovereignRegion", "france"), "spec.images.released") + [one.partition("@")[2] for one in images]
-    cidr, ports = f"{CONTROL_PLANE}/32", [{"port": urlsplit(cluster.api.server).port}]
-    cluster.api.patch("SovereignRegion", "france", {"spec": {"images": {"released": released}, "network": {"egress": [{"cidr": cidr, "ports": ports}]}}})
-    policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "api-server"}, "spec": {
-        "podSelector": {}, "policyTypes": ["Egress"], "egress": [{"to": [{"ipBlock": {"cidr": cidr}}], "ports": ports}]}}
-    wait_until("the wider egress", lambda: cluster.api.create(policy, namespace), retry=(ApiError,), interval=1)
-
-
 @pytest.mark.destructive
 def test_database_keeps_its_rows_through_a_failover_and_a_lost_node(cluster: RealCluster, api: Api, registries: Registries, second_node: Node,
                                                                     tenant: Tenant) -> None:
     operator, postgres = push_operator(registries), push_postgres(registries)
     install_operator(api, operator)
-    allow(cluster, tenant.name, operator, postgres)
+    allow_operator(cluster, tenant.name, operator, postgres)
+    api.apply(documented_policy(), namespace=tenant.name)
     database = Database(cluster, tenant.name, postgres)
     database.wait_until_healthy()
     assert not cluster.frankfurt.containers(tenant.name)

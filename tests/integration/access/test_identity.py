@@ -17,9 +17,10 @@ from lib.pages import yaml_block
 from lib.paths import ROOT, temp_dir
 from lib.process import run
 from lib.wait import wait_until
-from lib.workloads import pod_spec
+from lib.workloads import pod, pod_spec
 
 FLUX = "system:serviceaccount:flux-system:acme"
+IN_REGION = {"rempart.node-restriction.kubernetes.io/region": "france"}  # only Kubernetes 1.36 and newer add it
 MAP = {"metadata": {"name": "settings"}}
 
 
@@ -64,6 +65,7 @@ class Site:
         self.cluster = stack.enter_context(Cluster("identity", audit_policy=ROOT / "deploy/audit/audit-policy.yaml",
                                                    env={"CLUSTER_AUTHENTICATION": write_file(config), "SSL_CERT_FILE": self.oidc.ca}))
         self.api = self.cluster.api
+        self.has_credential_ids = int(self.api.call("GET", "/version")["minor"]) >= 32  # for OIDC tokens and certificates
         self.cluster.install_chart()
         self.api.create_namespace("acme", {"rempart.dev/region": "france"})
         self.api.create_namespace("flux-system")
@@ -137,7 +139,7 @@ def test_flux_impersonates_an_excepted_account_that_tenants_cannot(site: Site) -
 
 def test_controllers_still_create_and_delete(site: Site) -> None:
     labels = {"app": "web"}
-    spec = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod_spec()}}
+    spec = {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod_spec(nodeSelector=IN_REGION)}}
     site.anne.api.create({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "shop"}, "spec": spec}, "acme")
     site.api.wait_for_field("Deployment", "shop", "status.readyReplicas", 1, "acme")
     site.anne.api.delete("Deployment", "shop", "acme")
@@ -154,7 +156,7 @@ def test_login_gives_no_long_lived_token(site: Site) -> None:
     assert_denied(anne.send("PATCH", f"{CORE}/secrets/old-token", {"data": {"token": None}}), "RP-715")
     assert anne.send("DELETE", f"{CORE}/secrets/old-token", dryRun="All").ok
     assert_denied(take_token(site.api.with_token(anne.token("ci", "acme", expirationSeconds=HOUR)), "ci"), "RP-715")
-    anne.create({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "runner"}, "spec": pod_spec(serviceAccountName="ci")}, "acme")
+    anne.create(pod("runner", pod_spec(serviceAccountName="ci", nodeSelector=IN_REGION)), "acme")
     in_pod = site.api.with_token(site.api.token("ci", "acme", boundObjectRef={"apiVersion": "v1", "kind": "Pod", "name": "runner"}))
     assert take_token(in_pod, "default").ok
     assert_denied(take_token(in_pod, "default", 2 * HOUR), "RP-715")
@@ -210,7 +212,12 @@ def test_issuer_without_requirements_needs_a_token_id(site: Site, cleanup: ExitS
     """That is all that admission sees in a managed cluster."""
     cleanup.callback(site.configure)
     site.configure(issuers=[*site.identity["issuers"], {"name": "managed", "usernamePrefix": "foreign:"}])
-    wait_until("the new issuer", lambda: write(site.login("foreign", "carl", "pwd").api).ok)
+    carl = site.login("foreign", "carl", "pwd")
+    if site.has_credential_ids:
+        wait_until("the new issuer", lambda: write(carl.api).ok)
+    else:
+        assert_denied(write(carl.api), "RP-714")
+        assert "locked out" in carl.rempart("identity", "check", "-f", write_file(site.api.get("SovereignRegion", "france")), status=1).stderr
     assert_denied(write(site.cluster.login("foreign:carl", "foreign:people").api), "RP-714")
 
 
@@ -230,10 +237,11 @@ def test_review_log_and_report_show_issuer_and_mfa(site: Site) -> None:
     log = ("access", "log", site.cluster.audit_log, "-n", "acme", "--region", write_file(region_with(site.identity)))
     entries = {one.get("name"): one for one in json.loads(site.cluster.rempart(*log, "-o", "json", status=None).stdout)["entries"]}
     assert [[entries[name].get(key) for key in ("issuer", "mfa", "credential", "unlistedLogin")] for name in callers] == [
-        [site.oidc.urls["customers"], True, "token", None], [site.oidc.urls["lenient"], False, "token", True], [None, None, "certificate", True]]
+        [site.oidc.urls["customers"], True, "token", None], [site.oidc.urls["lenient"], False, "token", True],
+        [None, None, "certificate" if site.has_credential_ids else None, True]]
     table = site.cluster.rempart(*log, fails=True).stdout
     assert f"acme:anne ({site.oidc.urls['customers']}, MFA, pwd,otp)" in table
-    assert "acme:anne (UNLISTED LOGIN, certificate)" in table
+    assert f"acme:anne (UNLISTED LOGIN{', certificate' if site.has_credential_ids else ''})" in table
 
     with site.cluster.start_operator("--check-interval=1s", as_chart=True):
         holding = dict.fromkeys(("local-identity", "mfa", "separate-issuers"), HOLDS).items()

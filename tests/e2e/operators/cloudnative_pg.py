@@ -12,6 +12,7 @@ from framework.registries import PACKAGING, Registries
 from framework.tenant import Tenant
 from framework.third_party import allow_operator
 from lib.api import Api, ApiError, Object, field, load
+from lib.pages import yaml_block
 from lib.paths import ROOT, shell_path, temp_dir
 from lib.process import run
 from lib.wait import wait_until
@@ -52,10 +53,6 @@ def install_operator(api: Api, image: str) -> None:
     del container["resources"]["limits"]  # with a tenth of a busy core, it misses its startup probe
     api.apply(*objects, namespace="cnpg-system")
     api.wait_for_field("Deployment", "cnpg-controller-manager", "status.readyReplicas", 1, "cnpg-system", POD_TIMEOUT)
-
-
-def documented_policy() -> Object:
-    return load((ROOT / "docs/operators.md").read_text().partition("```yaml\n")[2].partition("```")[0])[0]
 
 
 class Database:
@@ -106,7 +103,7 @@ def test_database_keeps_its_rows_through_a_failover_and_a_lost_node(cluster: Rea
     operator, postgres = push_operator(registries), push_postgres(registries)
     install_operator(api, operator)
     allow_operator(cluster, tenant.name, operator, postgres)
-    api.apply(documented_policy(), namespace=tenant.name)
+    api.apply(*load(yaml_block("operators.md", "kind: NetworkPolicy")), namespace=tenant.name)
     database = Database(cluster, tenant.name, postgres)
     database.wait_until_healthy()
     assert not cluster.frankfurt.containers(tenant.name)

@@ -6,10 +6,11 @@ from string import Template
 from framework.node import CONTROL_PLANE, POD_TIMEOUT, Node
 from framework.registries import Registries
 from framework.sandbox import HERE
-from lib.api import Object, Objects, condition, field
+from lib.api import ApiError, Object, Objects, condition, field
 from lib.chart import NAMESPACE
 from lib.cluster import Cluster
 from lib.paths import ROOT
+from lib.wait import wait_until
 
 
 def is_ready(resource: Object) -> bool:
@@ -35,9 +36,11 @@ class RealCluster(Cluster):
         (node.disk / "var/lib/volumes" / name).mkdir(parents=True)
         labels = {"kubernetes.io/hostname": node.name, "topology.kubernetes.io/region": node.region, "topology.kubernetes.io/zone": node.zone}
         term = {"matchExpressions": [{"key": key, "operator": "In", "values": [value]} for key, value in labels.items()]}
-        self.api.create({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
+        volume = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
             "storageClassName": "local", "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"],
-            "local": {"path": f"/var/lib/volumes/{name}"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}})
+            "local": {"path": f"/var/lib/volumes/{name}"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}}
+        # If the node's zone has just joined the region, the API server may still have the old policy.
+        wait_until(f"the admission of volume {name}", lambda: self.api.create(volume), retry=(ApiError,))
 
     def start_nodes(self) -> None:
         """Starts whatever is stopped, and waits for the nodes and DNS."""

@@ -261,7 +261,9 @@ class Api:
 
         def matches(resource: Object) -> bool:
             found = condition(resource, type_)
-            return wanted.items() <= found.items() and message in found.get("message", "")
+            generation = field(resource, "metadata.generation")  # after an edit, a region's old Ready says nothing
+            is_stale = (kind, type_) == ("SovereignRegion", "Ready") and found.get("observedGeneration") != generation
+            return not is_stale and wanted.items() <= found.items() and message in found.get("message", "")
 
         return condition(self.wait_for(kind, name, matches, namespace, what=f"to have {type_} {wanted} {message}", timeout=timeout), type_)
 

@@ -46,11 +46,16 @@ Result<GateObject> DecodeGateObject(GateKind kind, kube::View object) {
   if (!meta) return Fail(std::move(meta).error().While(fmt::format("decode {}", ResourceOf(kind).kind)));
   GateObject gate;
   gate.kind = kind;
-  gate.region = kind == GateKind::kParameters ? std::string_view(meta->key.name) : RegionOfGateObject(meta->key.name);
+  const std::string_view name = meta->key.name;
+  gate.managed = object["metadata"]["annotations"][kRegionUidAnnotation].exists();
+  // Either sign is enough, so that an edit of the other is reverted.
+  const bool is_copy =
+      kind == GateKind::kBinding && (object["spec"]["policyName"].Str() == ParameterCopyPolicyName(name) ||
+                                     (gate.managed && object["metadata"]["labels"][kRegionLabel].Str() == name));
+  gate.region = kind == GateKind::kParameters || is_copy ? name : RegionOfGateObject(name);
   if (gate.region.empty()) return Fail(Error::NotFound("none of ours"));
   gate.meta = std::move(*meta);
   gate.digest = DigestOfGoverned(object);
-  gate.managed = object["metadata"]["annotations"][kRegionUidAnnotation].exists();
   gate.has_waves = kind == GateKind::kParameters && object["spec"]["restricted"].exists();
   if (const auto until = ParseTime(object["metadata"]["annotations"][kExceptionsUntilAnnotation].Str()))
     gate.exceptions_until = *until;

@@ -34,12 +34,16 @@ struct GateObject {
   bool has_waves = false;  // parameters: spec.restricted is stored, which an outdated CRD prunes
   bool managed = false;    // it has kRegionUidAnnotation, so the operator deletes it with its region
   std::optional<WallTime> exceptions_until{};  // see kExceptionsUntilAnnotation
+
+  bool IsParametersOrCopy() const { return meta.key.name == region; }
 };
 
 // "<region>.<gate>.rempart.dev", of a policy and its binding.
 std::string GateObjectName(std::string_view region, std::string_view gate);
 // The region of a policy's or a binding's name; "" for a name that is none of ours.
 std::string_view RegionOfGateObject(std::string_view name);
+// What the binding with a copy of the region's parameters names as its policy. No such policy exists.
+inline std::string ParameterCopyPolicyName(std::string_view region) { return GateObjectName(region, "parameters"); }
 
 // kNotFound for policies and bindings whose names are none of ours.
 Result<GateObject> DecodeGateObject(GateKind kind, kube::View object);

@@ -132,7 +132,7 @@ std::string Print(const Node& node) {
       return fmt::format("{}.split({}, 2)[0]", Of(node, 0), CelText(node.text));
     case Op::kAfter:
       // Not substring(), which counts characters: it makes an array of them first.
-      return fmt::format("{}.split({}, 2)[?1].orValue(\"\")", Of(node, 0), CelText(node.text));
+      return fmt::format("{}.split({}, 2)[?1].orValue(\"\")", Of(node, 0), Of(node, 1));
     case Op::kLower:
       return Of(node, 0) + ".lowerAscii()";
     case Op::kIf:

@@ -254,8 +254,10 @@ Value Evaluator::Texts(const Node& node) {
     case Op::kBefore:
       return text->substr(0, text->find(node.text));
     case Op::kAfter: {
-      const auto at = text->find(node.text);
-      return at == std::string::npos ? std::string() : text->substr(at + node.text.size());
+      const auto separator = TextOf(node, 1);
+      if (!separator) return Failed{};
+      const auto at = text->find(*separator);
+      return at == std::string::npos ? std::string() : text->substr(at + separator->size());
     }
     case Op::kLower: {
       std::string lower = *text;

@@ -59,6 +59,7 @@ NodePtr Replaced(const NodePtr& node, std::string_view variable, const NodePtr& 
 
 Item Item::operator[](std::string_view field) const { return Make<Item>(Op::kField, {node}, field); }
 Item Item::operator[](const Text& key) const { return Make<Item>(Op::kKey, {node, key.node}); }
+Item Item::ElementAt(int index) const { return Make<Item>(Op::kKey, {node, Integer(index).node}); }
 Text Item::AsText() const { return Make<Text>(Op::kText, {node}); }
 Bool Item::AsFlag() const { return Make<Bool>(Op::kFlag, {node}); }
 Number Item::AsNumber() const { return Make<Number>(Op::kNumber, {node}); }
@@ -116,7 +117,7 @@ Bool Contains(const Text& text, const Text& part) { return Make<Bool>(Op::kConta
 Bool Matches(const Text& text, std::string_view re2) { return Make<Bool>(Op::kMatches, {text.node}, re2); }
 Text operator+(const Text& a, const Text& b) { return Make<Text>(Op::kConcat, {a.node, b.node}); }
 Text Before(const Text& text, std::string_view separator) { return Make<Text>(Op::kBefore, {text.node}, separator); }
-Text After(const Text& text, std::string_view separator) { return Make<Text>(Op::kAfter, {text.node}, separator); }
+Text After(const Text& text, const Text& separator) { return Make<Text>(Op::kAfter, {text.node, separator.node}); }
 Text Lower(const Text& text) { return Make<Text>(Op::kLower, {text.node}); }
 Text If(const Bool& condition, const Text& then, const Text& otherwise) {
   return Make<Text>(Op::kIf, {condition.node, then.node, otherwise.node});

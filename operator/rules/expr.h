@@ -29,7 +29,7 @@ enum class Op : std::uint8_t {
   kList,          // of[0], of[1], …
   kVariable,      // text: object, oldObject, params, request, or one bound by a loop
   kField,         // of[0]'s member `text`: may be absent
-  kKey,           // of[0]'s member named by of[1]: may be absent
+  kKey,           // of[0]'s member named by of[1], or its element at a literal number: may be absent
   kText,          // of[0] as a text; absent: "". number: 1 where the server may say null
   kFlag,          // of[0] as a Boolean; absent: false
   kItems,         // of[0] as a list; absent: []. number: 1 where the server may say null
@@ -45,7 +45,7 @@ enum class Op : std::uint8_t {
   kMatches,     // RE2 `text`, found anywhere in of[0]
   kConcat,      // texts, one after the other
   kBefore,      // of[0] up to the first `text`; all of it where there is none
-  kAfter,       // of[0] behind the first `text`; "" where there is none
+  kAfter,       // of[0] behind the first of[1], which is not empty; "" where there is none
   kLower,       // of[0] with ASCII letters in lower case
   kIf,          // of[0] ? of[1] : of[2]
   kAll,         // of[1] holds for each element of the list (key of the map) of[0], bound to `text`
@@ -92,6 +92,7 @@ struct Map;
 struct Item : Expr {
   Item operator[](std::string_view field) const;
   Item operator[](const Text& key) const;
+  Item ElementAt(int index) const;
   Text AsText() const;
   // The same to the evaluator. For the few fields that the API server gives as null when they are unset (apiGroup).
   Text AsNullableText() const;
@@ -135,7 +136,8 @@ Bool Contains(const Text& text, const Text& part);
 Bool Matches(const Text& text, std::string_view re2);
 Text operator+(const Text& a, const Text& b);
 Text Before(const Text& text, std::string_view separator);
-Text After(const Text& text, std::string_view separator);
+Text After(const Text& text, const Text& separator);
+inline Text After(const Text& text, std::string_view separator) { return After(text, Literal(separator)); }
 Text Lower(const Text& text);
 Text If(const Bool& condition, const Text& then, const Text& otherwise);
 

@@ -61,7 +61,7 @@ Rule LoginRule(const Identity& identity, const RuleContext& context) {
   Bool holds = (UserHasPrefix(api::kServiceAccountPrefix) && HasTokenId()) || NeedsNoLogin(identity, context);
   for (const Issuer& issuer : identity.issuers) holds = holds || LoggedInWith(issuer);
   const Bool is_probe =
-      Request()["name"].AsText() == kIdentityProbeName && IsCreationOf("pods") && IsUser(context.operator_user);
+      Request()["name"].AsText() == kIdentityProbeName && IsCreationOf("services") && IsUser(context.operator_user);
   // It does not list the issuers, whose names may be those of other tenants.
   return IdentityRule(
       kLoginRule, holds && !is_probe,

@@ -68,8 +68,10 @@ Item RestrictionOfImage() { return Params()["spec"]["restricted"][After(It().AsT
 
 // Whether this map of api::ReleaseAdmission links the request's namespace to the image.
 Bool NamespaceIsLinked(std::string_view map) {
-  return Any(Params()["spec"][map][Request()["namespace"].AsText()].AsList(),
-             [](const Item& link) { return In(link.AsText(), RestrictionOfImage().AsList()); });
+  // An image has few links, and a namespace may have many: the inner lookup is repeated.
+  return Any(RestrictionOfImage().AsList(), [&](const Item& link) {
+    return In(link.AsText(), Params()["spec"][map][Request()["namespace"].AsText()].AsList());
+  });
 }
 
 // An update that adds no use of the image: a workload can still be scaled, restarted and repaired.

@@ -11,17 +11,6 @@ namespace {
 // several parts of one.
 constexpr std::size_t kInlined = 80'000;
 
-// The member of params.spec that the node reads as a map; "" for any other node.
-std::string_view MapOfParameters(const Node& node) {
-  if (node.op != Op::kMembers) return {};
-  const Node& field = *node.of.at(0);
-  if (field.op != Op::kField) return {};
-  const Node& spec = *field.of.at(0);
-  const bool is_spec = spec.op == Op::kField && spec.text == "spec" && spec.of.at(0)->op == Op::kVariable &&
-                       spec.of.at(0)->text == "params";
-  return is_spec ? std::string_view(field.text) : std::string_view();
-}
-
 // A rule's tree with what it looks up written into it.
 class Inliner {
  public:
@@ -29,7 +18,8 @@ class Inliner {
 
   NodePtr Inline(const NodePtr& node) {
     if (node->op == Op::kVariable && node->text == "params") why_ = "it needs data that only the cluster has";
-    if (const std::string_view map = MapOfParameters(*node); !map.empty()) return Literal(std::string(map));
+    const std::string_view map = node->op == Op::kMembers ? NameOfParameter(*node->of.at(0)) : "";
+    if (!map.empty()) return Literal(std::string(map));
     Node copy = *node;
     for (NodePtr& child : copy.of) child = Inline(child);
     return std::make_shared<const Node>(std::move(copy));
@@ -64,6 +54,14 @@ class Inliner {
 };
 
 }  // namespace
+
+std::string_view NameOfParameter(const Node& field) {
+  if (field.op != Op::kField) return {};
+  const Node& spec = *field.of.at(0);
+  const bool is_spec = spec.op == Op::kField && spec.text == "spec" && spec.of.at(0)->op == Op::kVariable &&
+                       spec.of.at(0)->text == "params";
+  return is_spec ? std::string_view(field.text) : std::string_view();
+}
 
 Result<Bool> InlineParameters(const Bool& holds, const Json& parameters) {
   Inliner inliner(parameters);

@@ -8,6 +8,9 @@
 
 namespace rempart::rules {
 
+// Returns the member of params.spec that the node reads, such as "nodes"; "" for any other node.
+std::string_view NameOfParameter(const Node& field);
+
 // Errors: kInvalid, with the reason, if `parameters` lacks a set, or a set is too large for a CEL expression.
 Result<Bool> InlineParameters(const Bool& holds, const Json& parameters);
 

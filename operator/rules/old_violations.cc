@@ -70,8 +70,8 @@ Bool KeepsOffendersInSpec(const Rule& rule) {
   const List new_and_old = MapEach(ListOf({It(), OldObject()["spec"]}),
                                    [&](const Item& spec) { return Replace(rule.offenders, "it", spec); });
   return All(ListOf({new_and_old}), [](const Item& both) {
-    const auto at = [&](int index) { return both[Text{Integer(index)}].AsList(); };
-    return All(at(0), [&](const Item& one) { return In(one.AsText(), at(1)); });
+    return All(both.ElementAt(0).AsList(),
+               [&](const Item& one) { return In(one.AsText(), both.ElementAt(1).AsList()); });
   });
 }
 

@@ -4,15 +4,12 @@
 #include "operator/rules/policy_parts.h"
 
 namespace rempart::rules {
-namespace {
 
-Json Keys(const std::vector<std::string>& names) {
+Json AsParameterSet(const std::vector<std::string>& names) {
   Json map = Json::object();
   for (const std::string& name : names) map[name] = true;
   return map;
 }
-
-}  // namespace
 
 Json ParametersOf(const api::SovereignRegion& region, const std::vector<std::string>& qualified_nodes,
                   const std::vector<std::string>& released_by_airlocks, const std::vector<std::string>& namespaces) {
@@ -26,10 +23,12 @@ Json ParametersOf(const api::SovereignRegion& region, const std::vector<std::str
       released.insert(released.end(), released_by_airlocks.begin(), released_by_airlocks.end());
     }
   }
-  Json spec = {{"nodes", Keys(qualified_nodes)}, {"registries", Keys(hosts)}, {"released", Keys(released)}};
+  Json spec = {{"nodes", AsParameterSet(qualified_nodes)},
+               {"registries", AsParameterSet(hosts)},
+               {"released", AsParameterSet(released)}};
   const bool asked = (region.rules.storage && !region.rules.storage->classes.empty()) ||
                      (region.rules.network && region.rules.network->egress);
-  if (asked && !namespaces.empty()) spec["namespaces"] = Keys(namespaces);
+  if (asked && !namespaces.empty()) spec["namespaces"] = AsParameterSet(namespaces);
   return {{"apiVersion", api::kPerimeterParameters.ApiVersion()},
           {"kind", api::kPerimeterParameters.kind},
           {"metadata", RegionObjectMetadata(region.meta.key.name, region)},

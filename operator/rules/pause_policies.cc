@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/gate_object.h"
+#include "operator/rules/merged_rules.h"
 #include "operator/rules/old_violations.h"
 #include "operator/rules/policy_parts.h"
 
@@ -51,12 +52,14 @@ std::vector<Policy> PausePoliciesOf(api::SovereignRegion region, const PolicyCon
   std::vector<Rule> all = RulesOf(region, context.rules);
   for (Rule& rule : all) rule.holds = rule.holds || IsOldViolation(rule);
   const Json parameters = ParametersOf(region, nodes);
-  for (const Gate gate : {Gate::kPods, Gate::kBindings, Gate::kNamespace}) {
+  for (const Gate gate : {Gate::kPods, Gate::kBindings, Gate::kAttachments, Gate::kNamespace}) {
     std::vector<const Rule*> kept;
     for (const Rule& rule : all)
       if (rule.gate == gate && !rule.audit_only &&
           (rule.id == "RP-101" || rule.id == "RP-102" || rule.id.starts_with("RP-7")))
         kept.push_back(&rule);
+    const std::vector<Rule> merged = RulesMergedInto(gate, all, region);
+    for (const Rule& rule : merged) kept.push_back(&rule);
     if (kept.empty()) continue;
     GateRequests requests = RequestsOf(gate);
     const std::string name = fmt::format("{}{}", kPausedPrefix, requests.name);

@@ -1,7 +1,7 @@
 // What a pause does to a region's admission policies. The operator and `kubectl rempart pause` share it, because the
 // command must work while the operator is down. Pure; any thread.
 //
-// Pausable policies warn instead of denying. Three of them also have rules that a pause does not lift; small policies
+// Pausable policies warn instead of denying. Some of them also have rules that a pause does not lift; small policies
 // enforce those meanwhile. Write these first, and delete them last.
 #pragma once
 

@@ -9,6 +9,7 @@
 #include "operator/api/gate_object.h"
 #include "operator/api/identity.h"
 #include "operator/api/node_marks.h"
+#include "operator/rules/merged_rules.h"
 #include "operator/rules/old_violations.h"
 #include "operator/rules/policy_parts.h"
 #include "operator/rules/table.h"
@@ -36,10 +37,7 @@ Policy TokenExpiryPolicyOf(const Rule& rule, const api::SovereignRegion& region,
 Policy VolumePolicyOf(const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
                       const PolicyContext& context) {
   Json parameters = {{"spec", Json::object()}};
-  if (context.governed) {
-    Json& namespaces = parameters["spec"]["namespaces"] = Json::object();
-    for (const std::string& name : *context.governed) namespaces[name] = true;
-  }
+  if (context.governed) parameters["spec"]["namespaces"] = AsParameterSet(*context.governed);
   Policy policy = InlinedPolicyOf(RequestsOf(Gate::kVolumes), rules, region, context, parameters);
   if (policy.policy["spec"].contains("paramKind")) policy.policy["spec"]["failurePolicy"] = "Ignore";
   return policy;
@@ -93,14 +91,17 @@ std::vector<Policy> PoliciesOf(std::vector<Rule> rules, const api::SovereignRegi
   for (Rule& rule : rules) rule.holds = rule.holds || IsOldViolation(rule);
   std::vector<Policy> policies;
   for (int k = 0; k < kGates; ++k) {
+    const auto gate = static_cast<Gate>(k);
     std::vector<const Rule*> here;
     for (const Rule& rule : rules)
-      if (rule.gate == static_cast<Gate>(k) && !rule.audit_only) here.push_back(&rule);
+      if (rule.gate == gate && !rule.audit_only) here.push_back(&rule);
     if (here.empty()) continue;
-    if (static_cast<Gate>(k) == Gate::kVolumes)
-      policies.push_back(VolumePolicyOf(here, region, context));
-    else
-      policies.push_back(PolicyOf(RequestsOf(static_cast<Gate>(k)), here, region, context));
+    const auto merged = context.merges ? RulesMergedInto(gate, rules, region) : std::vector<Rule>();
+    std::vector<const Rule*> all = here;
+    for (const Rule& rule : merged) all.push_back(&rule);
+    policies.push_back(gate == Gate::kVolumes ? VolumePolicyOf(all, region, context)
+                                              : PolicyOf(RequestsOf(gate), all, region, context));
+    if (context.merges) ExcludeMergedRequests(gate, rules, region, policies.back());
     if (const auto login = std::ranges::find(here, std::string_view(kLoginRule), &Rule::id); login != here.end())
       policies.push_back(NamespaceLoginPolicyOf(**login, region, context));
     if (const auto expiry = std::ranges::find(here, std::string_view(kTokenExpiryRule), &Rule::id);

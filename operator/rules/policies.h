@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,9 @@ struct PolicyContext {
   RuleContext rules;
   std::string own_namespace;
   std::optional<std::vector<std::string>> governed{};  // the region's namespaces, if known
+  // Static policies and those of a pause use neither: they must work on their own.
+  std::optional<std::set<std::string>> too_long_to_copy{};  // if set, policies read the rest in the ParameterCopy
+  bool merges = false;                                      // see merged_rules.h
 
   // For the operator that the server knows by this name; a service account tells the namespace, any other user none.
   static PolicyContext Of(const std::string& operator_user);

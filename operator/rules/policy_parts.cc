@@ -1,6 +1,7 @@
 #include "operator/rules/policy_parts.h"
 
 #include <algorithm>
+#include <array>
 #include <nlohmann/json.hpp>
 #include <optional>
 
@@ -8,23 +9,11 @@
 #include "operator/rules/cel.h"
 #include "operator/rules/exceptions.h"
 #include "operator/rules/inline_parameters.h"
+#include "operator/rules/parameter_copy.h"
 #include "operator/rules/validations.h"
 
 namespace rempart::rules {
 namespace {
-
-Json ResourceRules(const GateRequests& requests) {
-  Json rules = Json::array();
-  for (const auto& [group, version, resources] : requests.resources)
-    rules.push_back({{"apiGroups", Json::array({group})},
-                     {"apiVersions", Json::array({version})},
-                     {"operations", requests.operations},
-                     {"resources", resources}});
-  // A namespace selector matches every cluster-scoped object, and the region itself must stay editable.
-  if (requests.scope == GateRequests::Scope::kAllInNamespaces)
-    for (Json& rule : rules) rule["scope"] = "Namespaced";
-  return rules;
-}
 
 Json MatchResources(const GateRequests& requests, const api::SovereignRegion& region, const PolicyContext& context) {
   using Scope = GateRequests::Scope;
@@ -40,13 +29,6 @@ Json MatchResources(const GateRequests& requests, const api::SovereignRegion& re
   return nullptr;
 }
 
-api::RegionRules::Enforcement EnforcementOfGate(const GateRequests& requests, const api::RegionRules& rules) {
-  if (requests.mode == GateRequests::Mode::kAlwaysEnforce) return api::RegionRules::Enforcement::kEnforce;
-  if (requests.mode == GateRequests::Mode::kOfIdentity && rules.access.identity)
-    return rules.access.identity->enforcement;
-  return rules.enforcement;
-}
-
 Json Actions(api::RegionRules::Enforcement enforcement) {
   switch (enforcement) {
     case api::RegionRules::Enforcement::kAudit:
@@ -59,7 +41,43 @@ Json Actions(api::RegionRules::Enforcement enforcement) {
   return Json::array({"Deny", "Audit"});
 }
 
+// Makes the rules read the ParameterCopy, if it has all that they look up. A policy has only one parameter object.
+bool MoveLookupsToCopy(std::vector<Rule>& rules, const PolicyContext& context) {
+  if (!context.too_long_to_copy) return false;
+  std::vector<std::pair<Expr*, Expr>> changes;
+  for (Rule& rule : rules) {
+    for (Expr* expr : std::array<Expr*, 2>{&rule.holds, &rule.shown}) {
+      if (!expr->node) continue;
+      auto changed = ReadFromCopy(*expr, *context.too_long_to_copy);
+      if (!changed) return false;
+      changes.emplace_back(expr, *std::move(changed));
+    }
+  }
+  for (auto& [expr, changed] : changes) *expr = std::move(changed);
+  return true;
+}
+
 }  // namespace
+
+Json ResourceRules(const GateRequests& requests) {
+  Json rules = Json::array();
+  for (const auto& [group, version, resources] : requests.resources)
+    rules.push_back({{"apiGroups", Json::array({group})},
+                     {"apiVersions", Json::array({version})},
+                     {"operations", requests.operations},
+                     {"resources", resources}});
+  // A namespace selector matches every cluster-scoped object, and the region itself must stay editable.
+  if (requests.scope == GateRequests::Scope::kAllInNamespaces)
+    for (Json& rule : rules) rule["scope"] = "Namespaced";
+  return rules;
+}
+
+api::RegionRules::Enforcement EnforcementOfGate(const GateRequests& requests, const api::RegionRules& rules) {
+  if (requests.mode == GateRequests::Mode::kAlwaysEnforce) return api::RegionRules::Enforcement::kEnforce;
+  if (requests.mode == GateRequests::Mode::kOfIdentity && rules.access.identity)
+    return rules.access.identity->enforcement;
+  return rules.enforcement;
+}
 
 Json RegionObjectMetadata(const std::string& name, const api::SovereignRegion& region) {
   Json metadata = {{"name", name},
@@ -89,6 +107,8 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
     exceptions.insert(exceptions.end(), rule->exceptions.begin(), rule->exceptions.end());
   }
   const bool with_parameters = std::ranges::any_of(rules, [](const Rule* rule) { return Uses(rule->holds, "params"); });
+  const kube::Resource& parameters =
+      with_parameters && MoveLookupsToCopy(waived, context) ? api::kAdmissionPolicyBindings : api::kPerimeterParameters;
 
   // A cluster that is only looked at, or warned, must not come to harm by the gate: what is amiss with the policy
   // itself (parameters that are missing, their definition gone) would otherwise be refused in every mode.
@@ -107,8 +127,7 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
     // If it cannot find the parameters' kind, as after its restart, the API server denies all that the policy matches,
     // before it reads the binding (k8s.io/apiserver, plugin/policy/validating/dispatcher.go).
     if (binding.contains("matchResources")) spec["matchConstraints"].update(binding["matchResources"]);
-    spec["paramKind"] = {{"apiVersion", api::kPerimeterParameters.ApiVersion()},
-                         {"kind", api::kPerimeterParameters.kind}};
+    spec["paramKind"] = {{"apiVersion", parameters.ApiVersion()}, {"kind", parameters.kind}};
     binding["paramRef"] = {{"name", region.meta.key.name}, {"parameterNotFoundAction", enforces ? "Deny" : "Allow"}};
   }
   Policy policy = PolicyWithBinding(name, region, std::move(spec), std::move(binding));

@@ -19,6 +19,14 @@ Json RegionObjectWithSpec(const kube::Resource& resource, const std::string& nam
 // Returns a ValidatingAdmissionPolicy and its binding with these specs.
 Policy PolicyWithBinding(const std::string& name, const api::SovereignRegion& region, Json spec, Json binding);
 
+// Returns a set as the PerimeterParameters have it: a map from each name to true.
+Json AsParameterSet(const std::vector<std::string>& names);
+
+// Returns the resourceRules that match these requests.
+Json ResourceRules(const GateRequests& requests);
+
+api::RegionRules::Enforcement EnforcementOfGate(const GateRequests& requests, const api::RegionRules& rules);
+
 // Returns a ValidatingAdmissionPolicy that applies `rules` to `requests`, and its binding.
 Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& rules, const api::SovereignRegion& region,
                 const PolicyContext& context);

@@ -367,7 +367,7 @@ class Maker {
         {"RP-704", &Maker::EphemeralContainer},
         {"RP-705", &Maker::PodSecurityLoosened},
         {"RP-707", &Maker::ReservedAccount},
-        {kLoginRule, &Maker::PodWithoutLogin},
+        {kLoginRule, &Maker::ServiceWithoutLogin},
     };
     return table;
   }
@@ -379,14 +379,14 @@ class Maker {
     return gate == Gate::kSupport || gate == Gate::kSupportPods || gate == Gate::kNodeProxy;
   }
 
-  Made PodWithoutLogin() const {
+  Made ServiceWithoutLogin() const {
     const auto& identity = region_.rules.access.identity;
     if (!identity || identity->enforcement != api::RegionRules::Enforcement::kEnforce)
       return std::unexpected("spec.access.identity denies nothing yet"s);
-    if (Made compliant = Good(Gate::kPods); !compliant) return compliant;
-    Json pod = Pod();
-    pod["metadata"]["name"] = kIdentityProbeName;
-    return Create(Gate::kIdentity, api::kPods, std::move(pod));
+    // Not a pod, for which the policy for pods may have the rule.
+    Json service = probe::Service();
+    service["metadata"]["name"] = kIdentityProbeName;
+    return Create(Gate::kIdentity, probe::kServices, std::move(service));
   }
 
   Made MakeBad(const Rule& rule) const {

@@ -122,6 +122,7 @@ struct Rule {
   List offenders{};
   Bool same_use{};
   std::vector<api::RuleException> exceptions{};  // that waive it
+  bool merged = false;  // into the policy of another gate, whose free requests it checks too: see merged_rules.h
 };
 
 // What `holds` is asked of.

@@ -62,7 +62,7 @@ Bool IsSupportExec(const api::SovereignRegion& region);
 // The rule that ends support access. PoliciesOf also applies it to namespaces outside the region.
 inline constexpr char kTokenExpiryRule[] = "RP-710";
 
-// RP-714 denies the operator a pod of this name, so that the self-test can show that the policy denies.
+// RP-714 denies the operator a Service of this name, so that the self-test can show that the policy denies.
 inline constexpr char kIdentityProbeName[] = "rempart-probe-identity";
 
 // RP-304 for pod templates, see ReleasePoliciesOf.

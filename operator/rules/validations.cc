@@ -271,7 +271,7 @@ Json Validation(const std::string& expression, const std::string& message, const
 }
 
 Json ValidationOf(const Rule& rule, const Bool& free, api::RegionRules::Language language) {
-  const std::string holds = OrFree(Holds(rule), free);
+  const std::string holds = rule.merged ? Holds(rule) : OrFree(Holds(rule), free);
   const auto found = [&] {
     return IsOfSeveral(rule) ? FoundText(rule) + ".join(\", \")" : WithValue(rule, rule.shown);
   };
@@ -284,7 +284,10 @@ Json ValidationOf(const Rule& rule, const Bool& free, api::RegionRules::Language
 List SubjectsOf(const Rule& rule) { return ValuesOf(rule); }
 
 Json ValidationsOf(const Rules& rules, const Bool& free, const api::SovereignRegion& region) {
-  const std::string holds = OrFree(AllHold(rules), free);
+  Rules own, merged;
+  for (const Rule* rule : rules) (rule->merged ? merged : own).push_back(rule);
+  std::string holds = own.empty() ? "true" : OrFree(AllHold(own), free);
+  if (!merged.empty()) holds = fmt::format("{} && ({})", AllHold(merged), holds);
   const bool says_the_same = rules.size() == 1 && IsConstant(*rules.front());
   const std::string says = says_the_same ? "" : MessageOfAll(rules, region);
   if (std::max(holds.size(), says.size()) <= kLongestExpression && !AskOfTheNamespace(rules, free))

@@ -171,7 +171,7 @@ TEST_F(CliTest, TheServerTakesThePoliciesThatAreThere) {
   for (const Json& item : (*list)["items"]) {
     const std::string name = item["metadata"]["name"];
     if (name == region_ || name.starts_with(region_ + ".")) own.push_back(item);
-    if (name == region_) {
+    if (name == region_ && item["kind"] == api::kPerimeterParameters.kind) {
       EXPECT_EQ(item["spec"]["nodes"], Json({{NodeName("a"), true}}));
     }
     if (item["kind"] != api::kAdmissionPolicies.kind || !name.starts_with(region_ + ".")) continue;

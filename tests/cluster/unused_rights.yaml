@@ -36,6 +36,10 @@
   resources: [perimeterparameters]
   verbs: [get]
   reason: asked of whoever writes an admission policy with parameters of this kind (spec.paramKind)
+- group: admissionregistration.k8s.io
+  resources: [validatingadmissionpolicybindings]
+  verbs: [get]
+  reason: the same, for the copy of the parameters
 - group: ""
   resources: [serviceaccounts]
   verbs: [create]

@@ -27,6 +27,9 @@ rules:
   - mutatingadmissionpolicies
   - mutatingadmissionpolicybindings
   verbs: [list, watch, create, update, delete]
+- apiGroups: [admissionregistration.k8s.io] # one binding has a copy of the parameters
+  resources: [validatingadmissionpolicybindings]
+  verbs: [get]
 - apiGroups: [rempart.dev]
   resources: [perimeterparameters]
   verbs: [get, list, watch, create, update, delete]

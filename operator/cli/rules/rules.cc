@@ -16,6 +16,7 @@
 #include "operator/rules/judge.h"
 #include "operator/rules/kinds.h"
 #include "operator/rules/message.h"
+#include "operator/rules/parameter_copy.h"
 #include "operator/rules/pod_security.h"
 #include "operator/rules/rule.h"
 #include "src/base/json_members.h"
@@ -269,8 +270,15 @@ Json ListPolicies(const std::vector<api::SovereignRegion>& regions, const Qualif
     its_context.rules.other_regions = OthersHaveNodes(region, regions, nodes);
     if (current.governed) its_context.governed = current.governed(region.meta.key.name);
     region.meta.uid.clear();  // an annotation would name it
-    if (const auto its = nodes.find(region.meta.key.name); its != nodes.end())
-      items.push_back(rules::ParametersOf(region, its->second));
+    const auto its = nodes.find(region.meta.key.name);
+    Json parameters = rules::ParametersOf(region, its != nodes.end() ? its->second : std::vector<std::string>());
+    rules::ParameterCopy copy = rules::CopyOfParameters(region, parameters);
+    its_context.too_long_to_copy = std::move(copy.too_long);
+    its_context.merges = true;
+    if (its != nodes.end()) {
+      items.push_back(std::move(parameters));
+      items.push_back(std::move(copy.binding));
+    }
     for (auto& [name, policy, binding] : rules::PoliciesOf(region, its_context)) {
       items.push_back(std::move(policy));
       items.push_back(std::move(binding));

@@ -41,7 +41,7 @@ void EnqueuePoliciesOnChange(cache::Caches& caches, const kube::Waker& gate) {
   for (auto& objects : caches.gate) {
     objects->AddListener([&caches, gate](const auto& before, const auto& after) {
       // Mostly our own write of the parameters, which must not start the next while nodes keep changing.
-      const bool rewritten = before && after && after->kind == api::GateKind::kParameters;
+      const bool rewritten = before && after && after->IsParametersOrCopy();
       gate.After(rewritten ? cache::ParametersDelay(caches) : Duration::zero(), {"", Changed(before, after).region});
     });
   }

@@ -5,6 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include "operator/rules/deletion_policies.h"
+#include "operator/rules/merged_rules.h"
+#include "operator/rules/parameter_copy.h"
 #include "operator/rules/pause_policies.h"
 
 namespace rempart::perimeter {
@@ -19,11 +21,16 @@ struct Wanted {
 std::vector<Wanted> WantedObjects(const GateObservation& observed, rules::PolicyContext context) {
   context.rules.staged_releases = observed.releases.staged;
   context.governed = observed.namespaces;
+  context.merges = true;
   std::vector<Wanted> wanted;
-  wanted.push_back({api::GateKind::kParameters, observed.region->meta.key.name,
-                    rules::ParametersOf(*observed.region, observed.qualified_nodes, observed.releases.released,
-                                        observed.namespaces)});
-  rules::AddReleaseParameters(*observed.region, observed.releases, wanted.back().object);
+  Json parameters =
+      rules::ParametersOf(*observed.region, observed.qualified_nodes, observed.releases.released, observed.namespaces);
+  rules::AddReleaseParameters(*observed.region, observed.releases, parameters);
+  rules::ParameterCopy copy = rules::CopyOfParameters(*observed.region, parameters);
+  context.too_long_to_copy = std::move(copy.too_long);
+  // The copy first: whoever sees a value in the PerimeterParameters expects the policies to have it.
+  wanted.push_back({api::GateKind::kBinding, observed.region->meta.key.name, std::move(copy.binding)});
+  wanted.push_back({api::GateKind::kParameters, observed.region->meta.key.name, std::move(parameters)});
   if (observed.mutation_served) {
     for (auto& [name, policy, binding] : rules::MutationsOf(*observed.region, context)) {
       wanted.push_back({api::GateKind::kMutation, name, std::move(policy)});
@@ -51,6 +58,23 @@ std::vector<Wanted> WantedObjects(const GateObservation& observed, rules::Policy
   return wanted;
 }
 
+void OrderMergedPolicies(const api::SovereignRegion& region, std::vector<GatePlan::Write>& writes) {
+  for (const auto& [first, later] : rules::WriteOrderOfMerges(region))
+    for (GatePlan::Write& write : writes)
+      if (write.name == later) write.needs.push_back(first);
+  // A policy can need one and be needed by another, so each moves to the end while something that it needs follows it.
+  for (auto write = writes.begin(); write != writes.end();) {
+    const auto is_needed = [&](const GatePlan::Write& other) {
+      const bool is_its_policy = other.name == write->name && other.kind == api::GateKind::kPolicy;
+      return is_its_policy || std::ranges::count(write->needs, other.name) > 0;
+    };
+    if (std::any_of(std::next(write), writes.end(), is_needed))
+      std::rotate(write, std::next(write), writes.end());
+    else
+      ++write;
+  }
+}
+
 }  // namespace
 
 std::vector<GateObjectPtr> PlanRemoval(std::vector<GateObjectPtr> objects, bool keep_key_protection) {
@@ -58,7 +82,8 @@ std::vector<GateObjectPtr> PlanRemoval(std::vector<GateObjectPtr> objects, bool 
     return !one->managed || one->meta.deleting ||
            (keep_key_protection && one->meta.key.name == rules::KeyDeletionPolicyName(one->region));
   });
-  std::ranges::stable_sort(objects, std::greater<>(), [](const auto& object) { return object->kind; });
+  std::ranges::stable_sort(objects, std::greater<>(),
+                           [](const auto& object) { return std::pair(!object->IsParametersOrCopy(), object->kind); });
   return objects;
 }
 
@@ -79,6 +104,7 @@ GatePlan PlanGate(const GateObservation& observed, const GateMemory& memory, con
     if (stored != nullptr) object["metadata"]["resourceVersion"] = std::to_string(stored->meta.resource_version);
     plan.writes.push_back({kind, name, object.dump(), digest, stored == nullptr, same_wish});
   }
+  OrderMergedPolicies(*observed.region, plan.writes);
   for (const api::GateKind kind : {api::GateKind::kPolicy, api::GateKind::kBinding}) {
     names.insert({kind, rules::TokenExpiryPolicyName(observed.region->meta.key.name)});  // support accounts may remain
     names.insert({kind, rules::KeyDeletionPolicyName(observed.region->meta.key.name)});  // so may the keys' volume

@@ -44,10 +44,11 @@ struct GatePlan {
     std::string name;
     std::string body;  // the whole object, with the resourceVersion that it replaces
     std::string wanted_digest;
-    bool create = false;    // where there is none; else in its place, so that what others added goes
-    bool restored = false;  // it was edited or deleted by hand
+    bool create = false;               // where there is none; else in its place, so that what others added goes
+    bool restored = false;             // it was edited or deleted by hand
+    std::vector<std::string> needs{};  // names of earlier writes; if one of them fails, this one must be left out
   };
-  std::vector<Write> writes;  // parameters, then policies, then bindings
+  std::vector<Write> writes;  // parameters, then policies, then bindings; but each after what it needs
   std::vector<GateObjectPtr> removes;
 };
 

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "operator/perimeter/gate/namespaces.h"
+#include "operator/rules/merged_rules.h"
 #include "operator/rules/pause_policies.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
@@ -16,8 +18,8 @@ namespace {
 
 // What the API server refuses for what it is says nothing of the others. But a gate that enforces refuses everything
 // while it has no parameters to look things up in.
-bool EndsWriting(const GatePlan::Write& write, const Error& error, bool paused) {
-  if (write.kind == api::GateKind::kParameters && write.create && !paused) return true;
+bool EndsWriting(const GatePlan::Write& write, const Error& error, const GateObservation& observed) {
+  if (write.name == observed.region->meta.key.name && write.create && !observed.paused) return true;
   if (rules::IsPausePolicy(write.name)) return true;  // without it, a pause would lift placement too
   return error.kind != ErrorKind::kInvalid && error.kind != ErrorKind::kDenied && error.kind != ErrorKind::kNotFound &&
          error.kind != ErrorKind::kConflict;
@@ -119,25 +121,31 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
   const GatePlan plan = PlanGate(observed, memory, *policy_context);
   Status done;  // the first error
   bool changed = false, ended = false;
-  bool parameters_stored = true;  // they are written first, so no other failure skips them
+  std::set<std::string> failed;  // names
   for (const auto& write : plan.writes) {
+    if (std::ranges::any_of(write.needs, [&](const std::string& one) { return failed.contains(one); })) {
+      failed.insert(write.name);
+      continue;
+    }
     auto written = Write(*region, write, memory, context);
     changed = changed || written;
     if (written) continue;
-    if (write.kind == api::GateKind::kParameters) parameters_stored = false;
-    ended = EndsWriting(write, written.error(), observed.paused);
+    failed.insert(write.name);
+    ended = EndsWriting(write, written.error(), observed);
     if (done) done = std::move(written);
     if (ended) break;
   }
   for (const auto& object : plan.removes) {
     if (ended) break;
     if (!done && rules::IsPausePolicy(object->meta.key.name)) continue;  // other policies may still only warn
+    if (rules::MayHaveRulesOf(object->meta.key.name, failed)) continue;
     auto removed = Remove(*object, memory, context);
     changed = changed || removed;
     if (!removed && done) done = std::move(removed);
   }
   const MonoTime now = clock_.Mono();
-  if (parameters_stored) listed_nodes_.Note(name, observed.qualified_nodes, now);
+  // The parameters and their copy are written first, so no other failure skips them.
+  if (!failed.contains(name)) listed_nodes_.Note(name, observed.qualified_nodes, now);
   if (changed) proofs_.NoteWrite(name, now);
   if (done && proofs_.NoteCarriedOut(name, region->meta.uid, region->meta.generation, now)) changed = true;
   failures_.NoteGate(name, done, now);

@@ -115,6 +115,24 @@ def test_writes_and_exec_need_mfa_from_a_listed_issuer(site: Site) -> None:
             assert_denied(response, "RP-714")
 
 
+def test_one_policy_checks_a_pod_and_its_login_also_in_a_pause(site: Site) -> None:
+    def policies_that_deny() -> set[str]:
+        api, relabelled = site.weak.api, {"metadata": {"labels": {"any": "thing"}}}
+        answers = [api.send("POST", f"{CORE}/pods", pod("try", pod_spec(nodeSelector=IN_REGION)), dryRun="All"),
+                   api.send("PATCH", f"{CORE}/pods/running", relabelled, dryRun="All")]
+        for answer in answers:
+            assert_denied(answer, "RP-714")
+        return {answer.message.split("'")[1] for answer in answers}
+
+    site.api.create(pod("running", pod_spec(nodeSelector=IN_REGION)), "acme")
+    wait_until("the merged policy", lambda: policies_that_deny() == {"france.pods.rempart.dev"})
+    site.cluster.rempart("pause", "france", "--for", "1h", "--reason", "a test")
+    wait_until("the pause", lambda: policies_that_deny() == {"france.pausedpods.rempart.dev"})
+    site.cluster.rempart("resume", "france")
+    wait_until("the end of the pause", lambda: policies_that_deny() == {"france.pods.rempart.dev"})
+    site.api.delete("Pod", "running", "acme", gracePeriodSeconds=0)
+
+
 def test_only_the_printed_configuration_stops_reads(site: Site) -> None:
     assert site.weak.api.send("GET", f"{CORE}/secrets").ok
     assert site.login("customers", "anne", "pwd").api.send("GET", f"{CORE}/secrets").status == 401

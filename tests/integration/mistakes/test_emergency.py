@@ -129,7 +129,9 @@ def test_pause_needs_neither_the_operator_nor_the_parameters(live: LiveRegion, c
     live.api.delete("CustomResourceDefinition", "perimeterparameters.rempart.dev")
     live.api.wait_for_deletion("CustomResourceDefinition", "perimeterparameters.rempart.dev")
     live.cluster.restart_api_server()
-    live.wait("the region to fail closed", lambda: live.try_pod().denied("paramKind"))
+    assert live.try_pod().ok and live.try_pod(FOREIGN).denied("RP-301")
+    live.api.delete("ValidatingAdmissionPolicyBinding", "france")  # the copy of the parameters
+    live.wait("the region to fail closed", lambda: live.try_pod().denied("no params found"))
     live.assert_platform_is_admitted()
     live.cluster.rempart(*PAUSE)
     live.wait("an admission", lambda: live.try_pod().ok)

@@ -219,7 +219,8 @@ TEST(ListPolicies, AreObjectsThatKubectlTakes) {
     kinds += item["kind"].get<std::string>() + " ";
     EXPECT_FALSE(item["metadata"].contains("ownerReferences"));
   }
-  EXPECT_THAT(kinds, HasSubstr("PerimeterParameters ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding"));
+  EXPECT_THAT(kinds, HasSubstr("PerimeterParameters ValidatingAdmissionPolicyBinding ValidatingAdmissionPolicy "
+                               "ValidatingAdmissionPolicyBinding"));
   EXPECT_THAT(list.dump(), Not(HasSubstr("placement.rempart.dev"))) << "it only audits";
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
   EXPECT_THAT(ListPolicies({region}, {}, {}, {{"operator"}, "rempart-system"}, true).dump(),

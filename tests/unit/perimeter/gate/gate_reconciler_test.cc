@@ -64,6 +64,7 @@ struct FakeServer final : kube::test::ApiWithoutWatches {
     auto object = api::DecodeGateObject(kind, *view);
     ASSERT_TRUE(object) << object.error().message;
     caches.Gate(kind).Put(std::move(*object));
+    if (after_change) after_change();
   }
   void Edit(api::GateKind kind, const std::string& name, const Json& patch) {
     objects[{kind, name}].merge_patch(patch);
@@ -72,6 +73,7 @@ struct FakeServer final : kube::test::ApiWithoutWatches {
   void Forget(api::GateKind kind, const std::string& name) {
     objects.erase({kind, name});
     caches.Gate(kind).Remove({"", name}, 0);
+    if (after_change) after_change();
   }
   static api::GateKind KindOf(const std::string& path) {
     if (path.find("perimeterparameters") != std::string::npos) return api::GateKind::kParameters;
@@ -87,6 +89,7 @@ struct FakeServer final : kube::test::ApiWithoutWatches {
   bool failing = false;
   std::map<std::pair<api::GateKind, std::string>, Error> refused;
   std::vector<std::string> calls;
+  std::function<void()> after_change;
 };
 
 struct Events final : kube::EventRecorder {
@@ -130,19 +133,20 @@ struct GateReconcilerTest : ::testing::Test {
 TEST_F(GateReconcilerTest, ParametersThenPoliciesThenBindingsAndThenNothing) {
   Put(Region());
   caches.nodes.Put(Next(Labelled(Node("n1"))));
-  EXPECT_THAT(Look(), ElementsAre("create perimeterparameters france",
-                                  "create validatingadmissionpolicies france.pods.rempart.dev",
-                                  "create validatingadmissionpolicies france.bindings.rempart.dev",
-                                  "create validatingadmissionpolicies france.nodes.rempart.dev",
-                                  "create validatingadmissionpolicies france.namespaces.rempart.dev",
-                                  "create validatingadmissionpolicies france.support.rempart.dev",
-                                  "create validatingadmissionpolicies france.deletions.rempart.dev",
-                                  "create validatingadmissionpolicybindings france.pods.rempart.dev",
-                                  "create validatingadmissionpolicybindings france.bindings.rempart.dev",
-                                  "create validatingadmissionpolicybindings france.nodes.rempart.dev",
-                                  "create validatingadmissionpolicybindings france.namespaces.rempart.dev",
-                                  "create validatingadmissionpolicybindings france.support.rempart.dev",
-                                  "create validatingadmissionpolicybindings france.deletions.rempart.dev"));
+  EXPECT_THAT(Look(),
+              ElementsAre("create validatingadmissionpolicybindings france", "create perimeterparameters france",
+                          "create validatingadmissionpolicies france.pods.rempart.dev",
+                          "create validatingadmissionpolicies france.bindings.rempart.dev",
+                          "create validatingadmissionpolicies france.nodes.rempart.dev",
+                          "create validatingadmissionpolicies france.namespaces.rempart.dev",
+                          "create validatingadmissionpolicies france.support.rempart.dev",
+                          "create validatingadmissionpolicies france.deletions.rempart.dev",
+                          "create validatingadmissionpolicybindings france.pods.rempart.dev",
+                          "create validatingadmissionpolicybindings france.bindings.rempart.dev",
+                          "create validatingadmissionpolicybindings france.nodes.rempart.dev",
+                          "create validatingadmissionpolicybindings france.namespaces.rempart.dev",
+                          "create validatingadmissionpolicybindings france.support.rempart.dev",
+                          "create validatingadmissionpolicybindings france.deletions.rempart.dev"));
   EXPECT_TRUE(outcome);
   const Json parameters = server.objects.at({api::GateKind::kParameters, "france"});
   EXPECT_EQ(parameters["spec"]["nodes"], Json({{"n1", true}}));
@@ -158,7 +162,8 @@ TEST_F(GateReconcilerTest, OnlyWhatDiffersIsWritten) {
   Put(Region());
   Look();
   caches.nodes.Put(Next(Labelled(Node("n1"))));
-  EXPECT_THAT(Look(), ElementsAre("replace perimeterparameters france"));
+  EXPECT_THAT(Look(),
+              ElementsAre("replace validatingadmissionpolicybindings france", "replace perimeterparameters france"));
   auto region = Region();
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
   Put(region);
@@ -287,7 +292,7 @@ TEST_F(GateReconcilerTest, FailuresAreTriedAgain) {
   Look();
   EXPECT_FALSE(outcome);
   server.failing = false;
-  EXPECT_EQ(Look().size(), 13U);
+  EXPECT_EQ(Look().size(), 14U);
   EXPECT_TRUE(outcome);
 }
 
@@ -319,6 +324,76 @@ TEST_F(GateReconcilerTest, FailedWritesNeverLetAPauseLiftPlacement) {
   EXPECT_FALSE(server.objects.contains(paused));
 }
 
+// Returns how many stored policies deny by this rule on this resource.
+int PoliciesThatDeny(const FakeServer& server, std::string_view rule, std::string_view resource) {
+  const auto names = [&](const Json& rules) { return rules.dump().contains(fmt::format("\"{}\"", resource)); };
+  int count = 0;
+  for (const auto& [key, policy] : server.objects) {
+    const auto binding = server.objects.find({api::GateKind::kBinding, key.second});
+    if (key.first != api::GateKind::kPolicy || binding == server.objects.end()) continue;
+    const Json& match = policy["spec"]["matchConstraints"];
+    const bool matches = (names(match["resourceRules"]) || match["resourceRules"].dump().contains("*/*")) &&
+                         !names(match.value("excludeResourceRules", Json()));
+    const bool denies = binding->second["spec"]["validationActions"][0] == "Deny";
+    count += matches && denies && policy["spec"]["validations"].dump().contains(rule) ? 1 : 0;
+  }
+  return count;
+}
+
+TEST_F(GateReconcilerTest, MergedRulesDenyAfterEveryWriteAndEveryFailedOne) {
+  using enum api::RegionRules::Enforcement;
+  api::SovereignRegion region = Region();
+  region.rules.access.identity = {.issuers = {{"customers", "acme:"}}};
+  region.rules.access.identity->enforcement = kEnforce;
+  region.rules.access.support = {.staff = {"group:support"}, .approvers = {"group:approvers"}};
+  Put(region);
+  Look();
+  const auto counts = [&] {
+    return std::array{PoliciesThatDeny(server, "RP-712", "pods"), PoliciesThatDeny(server, "RP-714", "pods"),
+                      PoliciesThatDeny(server, "RP-714", "pods/status")};
+  };
+  server.after_change = [&] { EXPECT_THAT(counts(), Not(Contains(0))) << server.calls.back(); };
+  const std::vector<std::function<void()>> changes = {
+      [&] { region.rules.enforcement = kEnforce; },
+      [&] { region.rules.network.emplace().egress.emplace(); },
+      [&] {
+        region.pause = api::Pause{clock.Now(), clock.Now() + std::chrono::hours(1), "why"};
+      },
+      [&] { region.pause.reset(); },
+      [&] { region.rules.enforcement = kWarn; },
+      [&] { region.rules.enforcement = kEnforce; },
+      [&] { region.rules.network.reset(); },
+      [&] { region.rules.enforcement = kAudit; }};
+  for (const std::string gate : {"pods", "attachments", "identity", "supportpods"}) {
+    for (const api::GateKind kind : {api::GateKind::kPolicy, api::GateKind::kBinding}) {
+      for (const auto& change : changes) {
+        change();
+        Put(region);
+        server.refused.emplace(std::pair(kind, api::GateObjectName("france", gate)), Error::Invalid("no"));
+        Look();
+        server.refused.clear();
+        Look();
+        EXPECT_THAT(counts(), ElementsAre(1, 1, 1)) << gate;
+      }
+    }
+  }
+}
+
+TEST_F(GateReconcilerTest, TheCopyOfTheParametersIsRestoredAndDeletedAfterItsReaders) {
+  Put(Region());
+  Look();
+  for (const Json& edit : {Json{{"metadata", {{"annotations", {{"rempart.dev/parameters.nodes", "\nabroad=\n"}}}}}},
+                           Json{{"metadata", {{"annotations", nullptr}, {"labels", nullptr}}}},
+                           Json{{"spec", {{"policyName", "other"}}}}}) {
+    server.Edit(api::GateKind::kBinding, "france", edit);
+    EXPECT_THAT(Look(), ElementsAre("replace validatingadmissionpolicybindings france")) << edit;
+  }
+  caches.regions.Remove({"", "france"}, 0);
+  const auto calls = Look();
+  EXPECT_THAT(std::vector(calls.end() - 2, calls.end()),
+              ElementsAre("delete validatingadmissionpolicybindings france", "delete perimeterparameters france"));
+}
+
 TEST_F(GateReconcilerTest, KeysStayProtectedWithoutTheirStatefulSetAndRegion) {
   const std::pair<api::GateKind, std::string> binding{api::GateKind::kBinding, "france.keydeletions.rempart.dev"};
   auto& sets = caches.Children(api::ChildKind::kStatefulSet);
@@ -345,9 +420,9 @@ TEST_F(GateReconcilerTest, WhatIsRefusedKeepsNothingElseFromBeingWrittenAndIsTol
   Put(Region());
   const auto bindings = std::pair(api::GateKind::kPolicy, std::string("france.bindings.rempart.dev"));
   server.refused.emplace(bindings, Error::Invalid("the cost of the rules is too high"));
-  EXPECT_EQ(Look().size(), 13U) << "all of it is tried";
+  EXPECT_EQ(Look().size(), 14U) << "all of it is tried";
   EXPECT_FALSE(outcome) << "tried again, slowly";
-  EXPECT_EQ(server.objects.size(), 12U);
+  EXPECT_EQ(server.objects.size(), 13U);
   EXPECT_EQ(failures.Of("france").gate, "the cost of the rules is too high");
   EXPECT_EQ(told, 1);
   EXPECT_EQ(proofs.Written("france")->uid, "") << "the spec is not carried out";
@@ -377,7 +452,8 @@ TEST_F(GateReconcilerTest, ANodeIsListedOnceTheParametersAreStored) {
 TEST_F(GateReconcilerTest, WithoutParametersThereIsNoGate) {
   Put(Region());
   server.refused.emplace(std::pair(api::GateKind::kParameters, std::string("france")), Error::Denied("no right"));
-  EXPECT_THAT(Look(), ElementsAre("create perimeterparameters france"));
+  EXPECT_THAT(Look(),
+              ElementsAre("create validatingadmissionpolicybindings france", "create perimeterparameters france"));
   EXPECT_EQ(failures.Of("france").gate, "no right");
   server.refused.clear();
   EXPECT_EQ(Look().size(), 13U);

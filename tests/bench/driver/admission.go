@@ -110,17 +110,18 @@ type Killed struct {
 
 // AdmissionResult is what is written to the JSON file.
 type AdmissionResult struct {
-	When      time.Time         `json:"when"`
-	Machine   map[string]string `json:"machine"`
-	PodBytes  int               `json:"podBytes"`
-	Nodes     int               `json:"nodes"`
-	Images    int               `json:"images"`
-	Missing   map[string]string `json:"missing"`    // what could not be measured, and why
-	IdleKiB   map[string]int    `json:"idleRssKiB"` // of each process, before the load
-	Verdicts  int               `json:"verdicts"`   // that were asked for and right
-	Turns     []*Turn           `json:"turns"`
-	Kills     []Killed          `json:"kills"`
-	Operators map[string]int    `json:"operatorRssKiB"`
+	When        time.Time         `json:"when"`
+	Machine     map[string]string `json:"machine"`
+	PodBytes    int               `json:"podBytes"`
+	Nodes       int               `json:"nodes"`
+	Images      int               `json:"images"`
+	Missing     map[string]string `json:"missing"`    // what could not be measured, and why
+	IdleKiB     map[string]int    `json:"idleRssKiB"` // of each process, before the load
+	Verdicts    int               `json:"verdicts"`   // that were asked for and right
+	Allocations []Allocations     `json:"allocations"`
+	Turns       []*Turn           `json:"turns"`
+	Kills       []Killed          `json:"kills"`
+	Operators   map[string]int    `json:"operatorRssKiB"`
 }
 
 func admission(ctx context.Context, arguments []string) error {
@@ -137,7 +138,8 @@ func admission(ctx context.Context, arguments []string) error {
 	flags.IntVar(&a.images, "images", 10000, "released images of the large region")
 	flags.IntVar(&a.rounds, "rounds", 6, "turns of each subject")
 	flags.IntVar(&a.requests, "requests", 1200, "requests a turn")
-	regions := flags.String("regions", "small,large,mutation", "which of them there are: one that taints needs the selector too where others have nodes")
+	regions := flags.String("regions", "mutation", "which of them there are: one that taints needs the selector too where others have nodes")
+	phases := flags.String("phases", "allocations,cpu", "what is measured")
 	flags.BoolVar(&a.onlyCases, "only-cases", false, "write the cases, and measure nothing")
 	connections := flags.String("connections", "1,8", "how many requests at the same time")
 	flags.Uint64Var(&a.seed, "seed", uint64(time.Now().UnixNano()), "of the order of turns")
@@ -162,6 +164,15 @@ func admission(ctx context.Context, arguments []string) error {
 		Missing: map[string]string{}, IdleKiB: map[string]int{}, Operators: map[string]int{}}
 	note(a.result.Machine, *facts)
 	a.result.Machine["seed"] = strconv.FormatUint(a.seed, 10)
+	if strings.Contains(*phases, "allocations") && !a.onlyCases {
+		if err := a.countAllocations(ctx); err != nil {
+			return err
+		}
+		a.result.allocationsTable(os.Stdout)
+	}
+	if !strings.Contains(*phases, "cpu") {
+		return a.save()
+	}
 	return a.run(ctx)
 }
 

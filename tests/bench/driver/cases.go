@@ -41,6 +41,11 @@ func (a *Admission) writeCases(ctx context.Context, c *Cluster) error {
 		if written["policy"], err = get("/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies/" + policy); err != nil {
 			return err
 		}
+		if kind, _ := written["policy"].(object)["spec"].(object)["paramKind"].(object); kind["kind"] == "ValidatingAdmissionPolicyBinding" {
+			if written["parameters"], err = get("/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/" + gate.Region); err != nil {
+				return err
+			}
+		}
 		write := func(name string) error { // in the order of the gates
 			return os.WriteFile(filepath.Join(folder, string(rune('a'+i))+"-"+name+".json"), mustJSON(written), 0o644)
 		}

@@ -8,6 +8,7 @@ from lib.process import Result, run
 
 FIRST_RELEASE = "c21a263e05468f333b4710b97ff4489e33cd1aa6"
 FIRST_AIRLOCK_RELEASE = "5fd6c02099d645ecd01dc9e66474e459e51afa13"
+LAST_RELEASE = "d4f1f55babe350282e0fb4076b78b819de869679"
 
 
 def git(*arguments: object, **options: Any) -> Result:

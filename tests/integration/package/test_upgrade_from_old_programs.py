@@ -10,7 +10,7 @@ from old_programs import build
 from lib.api import Api, Object, Response, field
 from lib.chart import NAMESPACE
 from lib.cluster import Cluster
-from lib.history import FIRST_AIRLOCK_RELEASE, FIRST_RELEASE, extract
+from lib.history import FIRST_AIRLOCK_RELEASE, FIRST_RELEASE, LAST_RELEASE, extract
 from lib.paths import CHART, CRDS
 from lib.supplier import Supplier, custom_resource, follower
 from lib.wait import wait_until
@@ -84,6 +84,62 @@ def test_upgrade_under_load_replaces_no_pod_and_admits_no_violation(cleanup: Exi
 
     assert responses and not [one for one in responses if not one.denied("RP-")]
     assert before and before <= long_running_pods(api)
+
+
+def wrong_verdicts(api: Api) -> list[str]:
+    """Sends a compliant pod, and a violation of each rule whose policy or parameters differ from the last release's."""
+    without_login, pods = api.as_user("mallory"), api.path("Pod", "", "acme")
+    spec, label = pod_spec(nodeName="fr-par-1-a"), {"metadata": {"labels": {"any": "thing"}}}
+    binding = {"apiVersion": "v1", "kind": "Binding", "metadata": {"name": "stored"}, "target": {"name": "de-fra-1-a"}}
+    violations = [("RP-101", try_pod_abroad(api)), ("RP-102", api.send("POST", f"{pods}/stored/binding", binding, dryRun="All")),
+                  ("RP-301", dry_run(api, pod("try", pod_spec("abroad.example/app:1")), "acme")),
+                  ("RP-712", dry_run(api, pod("try", spec | {"serviceAccountName": "rempart-support-old"}), "acme")),
+                  ("RP-714", dry_run(without_login, pod("try", spec), "acme")),
+                  *(("RP-714", without_login.send("PATCH", f"{pods}/{path}", label, dryRun="All")) for path in ("stored", "stored/status"))]
+    compliant = dry_run(api, pod("try", spec), "acme")
+    wrong = [f"{rule}: {answer.status} {answer.message}" for rule, answer in violations if not answer.denied(rule)]
+    return wrong if compliant.ok else [*wrong, compliant.message]
+
+
+def test_upgrade_from_the_last_release_misjudges_no_request(cleanup: ExitStack) -> None:
+    old, programs = extract(LAST_RELEASE, "charts", "crds"), build(LAST_RELEASE, "rempart-operator")
+    cluster = cleanup.enter_context(Cluster("upgraded-policies"))
+    api = cluster.api
+    cluster.install_chart(chart=old / "charts/rempart")
+    api.apply(old / "crds/samples/namespace-acme.yaml", old / "crds/samples/region-france.yaml")
+    cluster.kubectl("create", "serviceaccount", "rempart-support-old", "-n", "acme")
+    cluster.kubectl("create", "rolebinding", "mallory", "--clusterrole=cluster-admin", "--user=mallory", "-n", "acme")
+    api.wait_for("ServiceAccount", "default", namespace="acme")
+    api.create(pod("stored", pod_spec(nodeName="fr-par-1-a")), "acme")
+    identity = {"enforcement": "Enforce", "issuers": [{"name": "customers", "usernamePrefix": "acme:"}], "except": ["group:system:masters"]}
+    api.patch("SovereignRegion", "france", {"spec": {
+        "enforcement": "Enforce", "images": {"registries": ["registry.example"], "requireDigest": False}, "network": {"egress": []},
+        "access": {"identity": identity, "support": {"staff": ["group:support"], "approvers": ["group:approvers"]}}}})
+    operator = cleanup.enter_context(cluster.start_operator(as_chart=True, program=programs / "rempart-operator"))
+    wait_for_current(api, "SovereignRegion", "france")
+    wait_until("the old policies", lambda: not wrong_verdicts(api))
+    done = threading.Event()
+
+    def send() -> list[list[str]]:
+        rounds = []
+        while not done.is_set():
+            rounds.append(wrong_verdicts(api))
+        return rounds
+
+    with ThreadPoolExecutor(1) as pool, ExitStack() as loading:
+        sending = pool.submit(send)
+        loading.callback(done.set)
+        cluster.helm("upgrade", "rempart", CHART, "--namespace", NAMESPACE)
+        cluster.kubectl("apply", "--server-side", "--force-conflicts", "-f", CRDS)
+        operator.stop()
+        cleanup.enter_context(cluster.start_operator(as_chart=True))
+        api.wait_for("ValidatingAdmissionPolicy", "france.identity.rempart.dev", lambda one: field(one, "spec.matchConstraints.excludeResourceRules"))
+        written = time.strftime("%FT%TZ", time.gmtime())
+        api.wait_for("SovereignRegion", "france", lambda one: field(one, "status.gate.lastHeld", "") > written,
+                     what="to pass the self-test of the new policies", timeout=300)
+
+    assert len(sending.result()) > 10
+    assert not [verdict for one in sending.result() for verdict in one]
 
 
 def test_rollout_keeps_its_approvals_and_soak_across_an_upgrade(cleanup: ExitStack) -> None:

@@ -254,6 +254,9 @@ flux_dir() { say "$CACHE/tools/flux-$(cat "$FLUX_MODULE"/{go.mod,main.go} | cksu
 OPERATORS=$ROOT/tests/e2e/operators
 operators_dir() { say "$CACHE/tools/operators-$(cat "$OPERATORS"/*/{go.mod,*.go} | cksum | cut -d' ' -f1)"; }
 
+# conformance_dir: where `hack/bootstrap conformance` puts Kubernetes' e2e tests, and the files for their images
+conformance_dir() { say "$(tools_dir)/conformance"; }
+
 # oidc_dir: where `hack/bootstrap oidc` puts the npm packages of the tests' OIDC provider, if there is npm
 OIDC_PACKAGE=$ROOT/tests/integration/oidc-provider
 oidc_dir() { say "$CACHE/tools/oidc-$(cksum <"$OIDC_PACKAGE/package-lock.json" | cut -d' ' -f1)"; }

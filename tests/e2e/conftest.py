@@ -14,12 +14,11 @@ from framework.channel import Channel
 from framework.installation import Installation
 from framework.real_cluster import RealCluster
 from framework.registries import Registries
-from framework.shared import Shared
+from framework.shared import SHARED
 from framework.tenant import Tenant
 from lib.api import ApiError
 from lib.net import NO_ANSWER
 
-SHARED = Shared()
 NUMBERS = itertools.count(1)
 KEEP = "E2E_KEEP" in os.environ
 

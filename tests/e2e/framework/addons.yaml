@@ -20,8 +20,10 @@ kind: ConfigMap
 metadata: {name: coredns, namespace: kube-system}
 data:
   Corefile: |
-    cluster.local:53 {
-      kubernetes cluster.local
+    cluster.local:53 96.10.in-addr.arpa:53 {
+      kubernetes cluster.local 96.10.in-addr.arpa {
+        pods insecure
+      }
     }
     .:53 {
       hosts /etc/coredns/hosts

@@ -37,3 +37,6 @@ class Shared:
         if self.cluster:
             self.cluster.destroy()
         self.cluster = self._installation = None
+
+
+SHARED = Shared()

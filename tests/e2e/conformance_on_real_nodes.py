@@ -8,8 +8,10 @@ from framework.real_cluster import RealCluster
 from framework.registries import Registries
 from framework.shared import SHARED
 from lib.paths import ROOT
+from lib.workloads import dry_run, pod_spec, workload
 
 TEST_NAMESPACES = {"matchLabels": None, "matchExpressions": [{"key": "e2e-run", "operator": "Exists"}]}
+HIDES_ITS_DENIAL = "[sig-apps] Daemon set [Serial] should rollback without unnecessary restarts [Conformance]"
 
 
 @pytest.fixture(scope="module")
@@ -58,6 +60,9 @@ def test_they_pass_in_a_region_in_audit_mode(cluster: RealCluster, conformance: 
 def test_the_manual_lists_each_one_that_a_rule_fails(cluster: RealCluster, conformance: Conformance, without_rempart: Results) -> None:
     govern_test_namespaces(cluster, "Enforce")
     results = conformance.run("enforce", set(without_rempart.failed))
+    if HIDES_ITS_DENIAL in results.failed:
+        update = workload("DaemonSet", "daemon-set", pod_spec("foo:non-existent"))
+        results.failed[HIDES_ITS_DENIAL] += dry_run(cluster.api, update, "self-test-enforce").message
     listed = re.findall(r"^\| (RP-\d+) \| `(.+?)` \|", (ROOT / "docs/conformance.md").read_text(), re.MULTILINE)
     assert not [name for name, text in results.failed.items() if not any(words in name and rule in text for rule, words in listed)]
     assert not [name for name in results.passed if any(words in name for _, words in listed)]

@@ -187,14 +187,19 @@ def test_exception_in_every_namespace_passes_the_self_test_and_is_overdue_withou
     wait_until("the denial", lambda: dry_run(api, pod("try", pod_spec(FOREIGN)), "acme").denied("RP-301"))
 
 
+def selecting_spec(image: str) -> Object:
+    """Only Kubernetes 1.36 and newer add the region's node selector."""
+    return pod_spec(image, nodeSelector={"rempart.node-restriction.kubernetes.io/region": "france"})
+
+
 def reads_the_crd(api: Api) -> bool:
     return any(field(one, "spec.paramKind.kind") == "PerimeterParameters" for one in api.items("ValidatingAdmissionPolicy"))
 
 
 def test_no_request_is_misjudged_while_a_list_outgrows_the_copy_of_the_parameters(api: Api) -> None:
     def parameter_kind(gate: str) -> str:
-        assert dry_run(api, pod("try", pod_spec(ALLOWED)), "acme").ok
-        assert dry_run(api, pod("try", pod_spec(ALLOWED.replace("1", "2"))), "acme").denied("RP-303")
+        assert dry_run(api, pod("try", selecting_spec(ALLOWED)), "acme").ok
+        assert dry_run(api, pod("try", selecting_spec(ALLOWED.replace("1", "2"))), "acme").denied("RP-303")
         return field(api.get("ValidatingAdmissionPolicy", f"france.{gate}.rempart.dev"), "spec.paramKind.kind")
 
     def release(count: int, kind: str) -> None:
@@ -202,7 +207,7 @@ def test_no_request_is_misjudged_while_a_list_outgrows_the_copy_of_the_parameter
         api.patch("SovereignRegion", "france", {"spec": {"images": {"released": [DIGEST, *more]}}})
         wait_until(f"the policy to read a {kind}", lambda: parameter_kind("pods") == kind)
         if more:
-            many = pod("try", pod_spec(f"registry.example/app@{more[-1]}"))
+            many = pod("try", selecting_spec(f"registry.example/app@{more[-1]}"))
             many["spec"]["containers"] = [many["spec"]["containers"][0] | {"name": f"app-{number}"} for number in range(50)]
             wait_until("a pod of 50 containers", lambda: parameter_kind("bindings") == copy and dry_run(api, many, "acme").ok)
 
@@ -217,9 +222,9 @@ def test_first_requests_after_an_api_server_restart_get_their_verdicts(api: Api,
     site.operator.stop()
     try:
         site.cluster.restart_api_server()
-        dry_run(api, pod("try", pod_spec(ALLOWED)), "acme").checked()
-        dry_run(api, workload("Deployment", "try", pod_spec(ALLOWED)), "acme").checked()
-        assert dry_run(api, pod("try", pod_spec(FOREIGN)), "acme").denied("RP-301")
+        dry_run(api, pod("try", selecting_spec(ALLOWED)), "acme").checked()
+        dry_run(api, workload("Deployment", "try", selecting_spec(ALLOWED)), "acme").checked()
+        assert dry_run(api, pod("try", selecting_spec(FOREIGN)), "acme").denied("RP-301")
         assert bind(api, "try", "acme", "de-fra-1-a").denied("RP-102")
         assert not reads_the_crd(api)
     finally:

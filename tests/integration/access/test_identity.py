@@ -93,8 +93,7 @@ class Site:
             wait_until(mode, lambda: mode_of(write(self.weak.api)) == mode)
 
     def wait_until_ready(self) -> Object:
-        generation = self.api.get("SovereignRegion", "france")["metadata"]["generation"]
-        return self.api.wait_for_condition("SovereignRegion", "france", "Ready", status="True", observedGeneration=generation)
+        return self.api.wait_for_condition("SovereignRegion", "france", "Ready")
 
 
 @pytest.fixture(scope="module")

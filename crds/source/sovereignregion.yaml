@@ -1325,7 +1325,7 @@ spec:
                 properties:
                   count: {type: integer, format: int32, description: How many there are.}
                   first:
-                    description: At most 20 of them, and 3 of a namespace.
+                    description: At most 20 of them, from each namespace in turn.
                     type: array
                     items:
                       type: object

@@ -21,7 +21,8 @@ constexpr std::size_t kAllCopiedLists = 250'000;  // an object's annotations hol
 
 std::string AnnotationOf(std::string_view list) { return fmt::format("rempart.dev/parameters.{}", list); }
 
-// A line "KEY=VALUE,VALUE" for each entry, between line breaks. A set's entries have no values.
+// A line "KEY=VALUE,VALUE" for each entry, between line breaks. A set's entries have no values. Nothing
+// needs escaping: keys and values are object names, label values, hosts, repositories and digests.
 std::string AsLines(const Json& map) {
   std::string lines = "\n";
   for (const auto& [key, values] : map.items())

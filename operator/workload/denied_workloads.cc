@@ -18,7 +18,7 @@ namespace {
 constexpr Duration kFirstTrialDelay = std::chrono::seconds(5);
 constexpr Duration kMaxTrialDelay = std::chrono::minutes(5);
 // So that one tenant's many Jobs hide no other tenant's workload.
-constexpr std::size_t kSeriesPerNamespace = 10, kListedPerNamespace = 3;
+constexpr std::size_t kSeriesPerNamespace = 10;
 constexpr std::size_t kMaxListed = 20, kMaxListedMessage = 400;
 
 kube::ObjectKey KeyOfWorkload(const api::Child& child) {
@@ -116,18 +116,19 @@ void DeniedWorkloads::Store(const kube::ObjectKey& key, std::optional<Trial> tri
 
 Json DeniedWorkloads::StatusOf(const std::string& region) const {
   const std::scoped_lock lock(mutex_);
-  std::size_t count = 0;
+  // Each namespace gets its first entry before any gets its second.
   std::map<std::string_view, std::size_t> by_namespace;
+  std::multimap<std::size_t, const std::pair<const kube::ObjectKey, Trial>*> by_turn;
+  for (const auto& entry : trials_)
+    if (entry.second.denial && entry.second.region == region) by_turn.emplace(by_namespace[entry.first.ns]++, &entry);
   Json first = Json::array();
-  for (const auto& [key, trial] : trials_) {
-    if (!trial.denial || trial.region != region) continue;
-    ++count;
-    if (++by_namespace[key.ns] <= kListedPerNamespace && first.size() < kMaxListed)
-      first.push_back({{"workload", DescribeWorkload(key)},
-                       {"rule", trial.denial->rule},
-                       {"message", CleanText(trial.denial->text, kMaxListedMessage)}});
+  for (const auto& [turn, entry] : by_turn) {
+    if (const auto& denial = entry->second.denial; denial && first.size() < kMaxListed)
+      first.push_back({{"workload", DescribeWorkload(entry->first)},
+                       {"rule", denial->rule},
+                       {"message", CleanText(denial->text, kMaxListedMessage)}});
   }
-  return count == 0 ? Json() : Json{{"count", count}, {"first", std::move(first)}};
+  return by_turn.empty() ? Json() : Json{{"count", by_turn.size()}, {"first", std::move(first)}};
 }
 
 }  // namespace rempart::workload

@@ -1367,7 +1367,7 @@ spec:
                     format: int32
                     type: integer
                   first:
-                    description: At most 20 of them, and 3 of a namespace.
+                    description: At most 20 of them, from each namespace in turn.
                     items:
                       properties:
                         message:

@@ -62,7 +62,8 @@ CommandResult AwaitPolicies(const std::string& region, CommandResult done, const
   const auto status = AwaitStatus(region, kOperatorTimeout, deps, is_applied);
   if (!status || !is_applied(*status))
     return {"",
-            fmt::format("error: spec.exceptions is updated, but the admission policies are not: see kubectl rempart "
+            fmt::format("error: spec.exceptions is updated, but the admission policies have not passed their self-test "
+                        "since: see kubectl rempart "
                         "status {}\n",
                         region),
             1};
@@ -125,6 +126,8 @@ CommandResult AddException(ExceptionArguments arguments, const EnforceDeps& deps
     return Unusable(fmt::format("--reason: say why, in at most {} characters", api::kMaxExceptionReason));
   if (arguments.ns.empty()) return Unusable("-n: name the namespace that gets the exception");
   arguments.workload.erase(0, arguments.workload.find('/') + 1);  // kubectl's deployment/web
+  if (arguments.workload.contains('*'))
+    return Unusable("--workload: give one name without wildcards, or omit the flag for the whole namespace");
   const auto region = GetRegionObject(deps.api, arguments.region);
   if (!region) return Unusable(region.error().message);
   if (const Status governed = CheckNamespace(arguments, deps.api); !governed) return Unusable(governed.error().message);

@@ -37,6 +37,7 @@ struct GateProof {
   std::vector<ProbeProblem> problems;
   bool no_namespace = false;  // the region governs none: there is nothing to guard, nor where to send probes
   bool mode_active = false;   // instead of `held` in Warn and Audit mode: the probes got that mode's answers
+  std::size_t inconclusive_namespaces = 0;  // those whose last test showed nothing
 };
 
 // What the gate's objects are.

@@ -90,6 +90,14 @@ std::string NotProbed(Language language, const GateProof& proof) {
              " ; règles que l'opérateur ne peut pas tester : {} (status.gate.notProbed)", proof.not_probed.size());
 }
 
+// Tenants' reports may quote the status, so only the log names the namespaces.
+std::string Inconclusive(Language language, const GateProof& proof) {
+  if (proof.inconclusive_namespaces == 0) return "";
+  return Say(language, "; namespaces where the probes are inconclusive: {} (see the operator's log)",
+             " ; espaces de noms où les sondes ne sont pas concluantes : {} (voir le journal de l'opérateur)",
+             proof.inconclusive_namespaces);
+}
+
 // A status that was edited may name any time, and how long ago it was need not be a Duration.
 GateView Proven(Language language, WallTime held, WallTime now, std::string message) {
   if (now >= held + kProofHolds)
@@ -219,7 +227,7 @@ GateView ViewGate(const api::SovereignRegion& region, const std::optional<GatePr
                   Say(language, "at {}, {} probes were denied, each by its own rule, and {} were admitted",
                       "le {}, {} sondes ont été refusées, chacune par sa règle, et {} ont été admises",
                       FormatTime(*proof->held), proof->refused, proof->admitted) +
-                      NotProbed(language, *proof));
+                      NotProbed(language, *proof) + Inconclusive(language, *proof));
   }
   view.status = StatusOf(*proof);
   return view;

@@ -61,6 +61,12 @@ bool IsDeniedByOpenShift(const rules::Probe& probe, const Result<kube::Reply>& a
          std::ranges::any_of(kDenials, [&](std::string_view denial) { return message.contains(denial); });
 }
 
+// The PodNodeSelector plugin denies another region's selector before the policy is asked.
+bool IsDeniedByPodNodeSelector(const rules::Probe& probe, const Result<kube::Reply>& answer) {
+  return probe.rule == "RP-103" && !answer &&
+         answer.error().message.contains("conflicts with its namespace node label selector");
+}
+
 // Whether the answer says nothing about the support policy. Most regions do not use support access, so they stay ready.
 bool IsSupportProbeInconclusive(const rules::Probe& probe, const api::SovereignRegion& region,
                                 const Result<kube::Reply>& answer) {
@@ -159,7 +165,11 @@ Result<kube::Outcome> SelfTest::Reconcile(kube::ReconcileContext& context) {
     return Fail(std::move(proof.error()));
   }
   const bool held = proof->problems.empty();
-  const SelfTestResult result = AfterProbes(observed, plan, now, proofs_.Written(name), held);
+  const SelfTestResult result = AfterProbes(observed, plan, now, proofs_.Written(name), proof->problems);
+  if (result.memory.inconclusive.contains(plan.ns) && !plan.memory.inconclusive.contains(plan.ns))
+    log::Warn("the admission self-test is inconclusive in a namespace",
+              {{"region", name}, {"namespace", plan.ns}, {"said", proof->problems.front().message}});
+  proof->inconclusive_namespaces = result.memory.inconclusive.size();
   Remember(name, result.memory);
   if (!result.told) {
     WithdrawNoNamespace(observed);
@@ -253,7 +263,8 @@ Result<GateProof> SelfTest::Send(const api::SovereignRegion& region, const rules
     if (unanswered && !how.unanswered_tells) return Fail(Error::Transient(answer.error().message));
     if (!answer && answer.error().kind == ErrorKind::kCancelled) return Fail(Error(answer.error()));
     // What does not exist cannot be made by anybody.
-    if (IsNotServed(answer) || (identity.rules.openshift && IsDeniedByOpenShift(probe, answer))) {
+    if (IsNotServed(answer) || IsDeniedByPodNodeSelector(probe, answer) ||
+        (identity.rules.openshift && IsDeniedByOpenShift(probe, answer))) {
       if (!probe.rule.empty()) proof.not_probed.push_back(probe.rule);
       continue;
     }

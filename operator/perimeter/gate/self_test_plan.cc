@@ -1,6 +1,7 @@
 #include "operator/perimeter/gate/self_test_plan.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace rempart::perimeter {
 namespace {
@@ -32,6 +33,23 @@ bool DidNotHold(const SelfTestObservation& observed) {
   return observed.last && observed.last->uid == observed.region->meta.uid && !observed.last->problems.empty();
 }
 
+// Every other problem can come from something in the namespace that changes a probe, or denies it first.
+bool AdmitsAViolation(const std::vector<ProbeProblem>& problems) {
+  return std::ranges::count(problems, ProbeProblem::Kind::kGotIn, &ProbeProblem::kind) > 0;
+}
+
+std::string NextNamespace(const SelfTestObservation& observed, SelfTestMemory& memory) {
+  const std::vector<std::string>& all = observed.namespaces;
+  const auto exists = [&](const std::string& ns) { return std::ranges::find(all, ns) != all.end(); };
+  if (DidNotHold(observed) && AdmitsAViolation(observed.last->problems) && exists(observed.last->ns))
+    return observed.last->ns;
+  for (auto* names : {&memory.tried, &memory.inconclusive}) std::erase_if(*names, std::not_fn(exists));
+  if (!memory.tried.empty() && !memory.tried.contains(memory.passed_in) && exists(memory.passed_in))
+    return memory.passed_in;
+  while (memory.tried.size() < all.size() && memory.tried.contains(all[memory.sent % all.size()])) ++memory.sent;
+  return all[memory.sent++ % all.size()];
+}
+
 // What is written after something was told is perhaps what mends it, and has all the time that a first write has. What
 // goes on being written does not begin anew.
 MonoTime DoubtSince(const SelfTestObservation& observed, const SelfTestMemory& memory, MonoTime now) {
@@ -61,9 +79,7 @@ SelfTestPlan PlanSelfTest(const SelfTestObservation& observed, const SelfTestMem
   const MonoTime doubt_since = DoubtSince(observed, memory, now);
   const bool in_doubt_for_long = now - doubt_since >= kDoubtEnds;
   plan.what = Do::kSend;
-  const bool again =
-      DidNotHold(observed) && std::ranges::find(observed.namespaces, observed.last->ns) != observed.namespaces.end();
-  plan.ns = again ? observed.last->ns : observed.namespaces[plan.memory.sent++ % observed.namespaces.size()];
+  plan.ns = NextNamespace(observed, plan.memory);
   plan.settling = now - observed.written->at < kGateSettles && !in_doubt_for_long;
   plan.unanswered_tells = in_doubt_for_long;
   plan.memory.doubt_since = doubt_since;
@@ -71,15 +87,27 @@ SelfTestPlan PlanSelfTest(const SelfTestObservation& observed, const SelfTestMem
 }
 
 SelfTestResult AfterProbes(const SelfTestObservation& observed, const SelfTestPlan& plan, MonoTime began,
-                           const std::optional<GateWritten>& written, bool held) {
+                           const std::optional<GateWritten>& written, const std::vector<ProbeProblem>& problems) {
+  const bool held = problems.empty();
   SelfTestResult result{.look_again = kSettlingPeriod, .memory = plan.memory};
   const bool in_doubt_for_long = plan.unanswered_tells;
   const bool of_two_gates = written != observed.written && !in_doubt_for_long;
   if (!IsCarriedOut(observed, written) || of_two_gates || (!held && plan.settling)) return result;
+  SelfTestMemory& memory = result.memory;
+  if (held) {
+    memory.passed_in = plan.ns;
+    memory.tried.clear();
+    memory.inconclusive.erase(plan.ns);
+  } else if (!AdmitsAViolation(problems)) {
+    memory.tried.insert(plan.ns);
+    memory.inconclusive.insert(plan.ns);
+    if (!DidNotHold(observed) && memory.tried.size() < std::min(observed.namespaces.size(), kNamespacesTried))
+      return result;
+  }
   result.told = true;
   result.look_again = held ? kSelfTestPeriod : kSelfTestFailedPeriod;
-  result.memory.tested = began;
-  if (held) result.memory.doubt_since.reset();
+  memory.tested = began;
+  if (held) memory.doubt_since.reset();
   return result;
 }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,12 +23,18 @@ inline constexpr Duration kSettlingPeriod = std::chrono::milliseconds(500);
 // For how long a gate that is written again and again, or a probe that gets no answer (of a webhook that is dead: 5xx),
 // is given the benefit of the doubt. Then the rules concerned are named.
 inline constexpr Duration kDoubtEnds = std::chrono::minutes(1);
+// A tenant's LimitRange or injected sidecar can spoil the probes of its namespace. The test fails only if this many
+// namespaces in a row are inconclusive, or all that there are.
+inline constexpr std::size_t kNamespacesTried = 10;
 
 // What the tests so far leave to the next one.
 struct SelfTestMemory {
-  std::optional<MonoTime> tested;       // when the last test that was published began
-  std::size_t sent = 0;                 // how many tests took the next namespace
-  std::optional<MonoTime> doubt_since;  // no probes have all done as they should since then
+  std::optional<MonoTime> tested;        // when the last test that was published began
+  std::size_t sent = 0;                  // how many tests took the next namespace
+  std::optional<MonoTime> doubt_since;   // no probes have all done as they should since then
+  std::string passed_in{};               // the namespace of the last test that passed
+  std::set<std::string> tried{};         // namespaces with an inconclusive test since then
+  std::set<std::string> inconclusive{};  // namespaces whose own last test was inconclusive
 };
 
 struct SelfTestObservation {
@@ -40,8 +47,9 @@ struct SelfTestObservation {
 struct SelfTestPlan {
   enum class Do : std::uint8_t { kWait, kTellNoNamespace, kSend } what = Do::kWait;
   std::optional<Duration> look_again;  // kWait: none where a change tells
-  // kSend: into which of the namespaces. Each test takes the next one; but one where the gate did not hold is tested
-  // until it holds: another's test says nothing of it.
+  // kSend: into which of the namespaces. Each test takes the next one; but one where a violation got in is tested
+  // until it holds: another's test says nothing of it. After an inconclusive test, the one that passed last comes
+  // first.
   std::string ns;
   // The API server may not have seen the gate as it is: the first problem ends the test, and none is told.
   bool settling = false;
@@ -62,8 +70,8 @@ struct SelfTestResult {
   SelfTestMemory memory;
 };
 // `plan`: made of `observed` at `began`. `written`: as it is now; of a gate that changed meanwhile some probes were
-// answered by the one, some by the other. `held`: all probes did as they should.
+// answered by the one, some by the other. `problems`: none if all probes did as they should.
 SelfTestResult AfterProbes(const SelfTestObservation& observed, const SelfTestPlan& plan, MonoTime began,
-                           const std::optional<GateWritten>& written, bool held);
+                           const std::optional<GateWritten>& written, const std::vector<ProbeProblem>& problems);
 
 }  // namespace rempart::perimeter

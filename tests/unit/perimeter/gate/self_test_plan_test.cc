@@ -10,6 +10,12 @@ namespace {
 
 using namespace std::chrono_literals;
 using Do = SelfTestPlan::Do;
+using Names = std::vector<std::string>;
+using Problems = std::vector<ProbeProblem>;
+
+const Problems kOpen = {{ProbeProblem::Kind::kGotIn, "RP-104", "let in"}};
+const Problems kInconclusive = {{ProbeProblem::Kind::kRefused, "pods", "RP-301 spec.containers[name=proxy].image"},
+                                {ProbeProblem::Kind::kNotJudged, "RP-101", "maximum memory usage per Pod is 8Gi"}};
 
 struct SelfTestPlanTest : ::testing::Test {
   SelfTestPlanTest() {
@@ -25,15 +31,25 @@ struct SelfTestPlanTest : ::testing::Test {
     return plan;
   }
   // A test with this answer; true where it is told.
-  bool Told(bool held) {
+  bool Told(bool held) { return Told(held ? Problems() : kOpen); }
+  bool Told(const Problems& problems) {
     const auto plan = Plan();
     EXPECT_EQ(plan.what, Do::kSend);
-    const auto result = AfterProbes(observed, plan, now, observed.written, held);
+    const auto result = AfterProbes(observed, plan, now, observed.written, problems);
     memory = result.memory;
     if (!result.told) return false;
     observed.last = GateProof{.uid = "uid-of-france", .generation = 3};
-    if (!held) observed.last->problems = {{ProbeProblem::Kind::kGotIn, "RP-104", "let in"}};
+    observed.last->ns = plan.ns;
+    observed.last->problems = problems;
     return true;
+  }
+  // Tests until a result is told, and returns the namespaces that were tried. Only those in `passing` pass.
+  Names TestUntilTold(const std::set<std::string>& passing) {
+    now += kSelfTestPeriod;
+    Names tried;
+    do tried.push_back(PlanSelfTest(observed, memory, now).ns);
+    while (!Told(passing.contains(tried.back()) ? Problems() : kInconclusive) && tried.size() < 100);
+    return tried;
   }
 
   SelfTestObservation observed;
@@ -108,6 +124,38 @@ TEST_F(SelfTestPlanTest, StaysWhereTheGateDoesNotHold) {
   EXPECT_EQ(Plan().ns, "b");
 }
 
+TEST_F(SelfTestPlanTest, OneTenantsNamespacesDoNotFailTheTest) {
+  Write();
+  for (char last = 'a'; last <= 'z'; ++last) observed.namespaces.push_back(std::string("tenant-") + last);
+  EXPECT_EQ(TestUntilTold({"b"}), Names({"a", "b"}));
+  for (char last = 'a'; last <= 'z'; ++last) {
+    EXPECT_EQ(TestUntilTold({"b"}), Names({std::string("tenant-") + last, "b"}));
+    EXPECT_TRUE(observed.last->problems.empty());
+  }
+  EXPECT_EQ(memory.inconclusive.size(), 27U);
+  observed.namespaces = {"a", "b"};
+  for (int i = 0; i < 2; ++i) TestUntilTold({"a", "b"});
+  EXPECT_TRUE(memory.inconclusive.empty()) << "one passed, and the others are gone";
+}
+
+TEST_F(SelfTestPlanTest, FailsIfNoNamespaceIsConclusiveAndKeepsLooking) {
+  Write();
+  EXPECT_EQ(TestUntilTold({}), Names({"a", "b"}));
+  EXPECT_EQ(observed.last->problems, kInconclusive);
+  for (char last = 'a'; last <= 'z'; ++last) observed.namespaces.push_back(std::string("tenant-") + last);
+  for (int i = 0; i < 26; ++i) EXPECT_EQ(TestUntilTold({"tenant-z"}).size(), 1U) << "one at a time while it fails";
+  EXPECT_TRUE(observed.last->problems.empty());
+  EXPECT_EQ(TestUntilTold({}).size(), kNamespacesTried);
+  EXPECT_EQ(observed.last->problems, kInconclusive);
+}
+
+TEST_F(SelfTestPlanTest, AnAdmittedViolationIsToldBesideInconclusiveProbes) {
+  Write();
+  now += kGateSettles;
+  EXPECT_TRUE(Told(Problems{kInconclusive.front(), kOpen.front()}));
+  EXPECT_EQ(Plan().ns, "a");
+}
+
 TEST_F(SelfTestPlanTest, AWriteThatMendsHasAllItsTime) {
   Write();
   now += kGateSettles;
@@ -131,7 +179,7 @@ TEST_F(SelfTestPlanTest, WhatTwoGatesAnsweredShowsNothing) {
   now += kGateSettles;
   const auto plan = Plan();
   const auto told = [&](const std::optional<GateWritten>& meanwhile, const SelfTestPlan& by) {
-    return AfterProbes(observed, by, now, meanwhile, false).told;
+    return AfterProbes(observed, by, now, meanwhile, kOpen).told;
   };
   EXPECT_TRUE(told(observed.written, plan));
   GateWritten rewritten = *observed.written, of_another_spec = rewritten;

@@ -2,11 +2,17 @@
 import re
 from pathlib import Path
 
-from lib.api import Object
+from lib.api import Api, Object
 from lib.paths import ROOT
 
 FRANCE = {"country": "FR", "enforcement": "Audit",
           "hosting": {"locations": [{"region": "fr-par", "zones": ["fr-par-1", "fr-par-2", "fr-par-3"], "country": "FR"}]}}
+
+
+def taint_unless_injected(api: Api) -> None:
+    """Does what the quick start says for API servers that cannot add the region's node selector."""
+    if not api.mutates():
+        api.patch("SovereignRegion", "france", {"spec": {"hosting": {"taintOutsideNodes": True}}})
 
 
 def key_volume(**spec: object) -> Object:

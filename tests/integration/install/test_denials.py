@@ -6,7 +6,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 
 import pytest
-from manifests import FRANCE
+from manifests import FRANCE, taint_unless_injected
 
 from lib.api import Api, Object, Response, condition, field
 from lib.cluster import Cluster
@@ -60,6 +60,7 @@ def site() -> Iterator[Site]:
         spec = {"enforcement": "Enforce", "storage": {"classes": ["block"]},
                 "images": {"registries": ["registry.example"], "requireRelease": True, "released": [DIGEST]}}
         api.apply(custom_resource("SovereignRegion", "france", FRANCE | spec))
+        taint_unless_injected(api)
         operator = stack.enter_context(cluster.start_operator(f"--metrics-addr=127.0.0.1:{port}", as_chart=True))
         wait_for_current(api, "SovereignRegion", "france")
         yield Site(cluster, operator, port)
@@ -98,6 +99,8 @@ def test_saved_pod_of_a_tenant_workload_can_be_created_again(api: Api) -> None:
 
 
 def test_status_names_the_workloads_whose_injected_sidecar_is_denied(api: Api, site: Site) -> None:
+    if not api.mutates():
+        pytest.skip("this API server has no MutatingAdmissionPolicy to inject the sidecar")
     sidecar = ('[JSONPatch{op: "add", path: "/spec/containers/-", value: Object.spec.containers{name: "proxy", '
                f'image: "{FOREIGN}", securityContext: object.spec.containers[0].securityContext}}}}]')
     pods = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
@@ -111,26 +114,40 @@ def test_status_names_the_workloads_whose_injected_sidecar_is_denied(api: Api, s
         meshed["spec"]["template"]["metadata"]["labels"]["mesh"] = "on"
         api.create(meshed, "meshed")
     template = {"spec": pod_spec(ALLOWED, restartPolicy="Never", hostPID=True)}
-    api.create({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "host"}, "spec": {"template": template}}, "acme")
+    api.create({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "host"}, "spec": {"template": template}}, "meshed")
     api.create(workload("Deployment", "no-account", pod_spec(ALLOWED, serviceAccountName="missing")), "acme")  # not Rempart's denial
 
     region = api.wait_for_field("SovereignRegion", "france", "status.deniedWorkloads.count", 4)
     assert {one["workload"]: one["rule"] for one in region["status"]["deniedWorkloads"]["first"]} == {
         "Deployment meshed/deployment": "RP-301", "StatefulSet meshed/statefulset": "RP-301", "DaemonSet meshed/daemonset": "RP-301",
-        "Job acme/host": "RP-706"}
+        "Job meshed/host": "RP-706"}
     assert condition(region, "Ready")["status"] == "True"
     assert "StatefulSet meshed/statefulset: RP-301 spec.containers[name=proxy].image" in site.status()
     assert 'rempart_denied_workload{region="france",rule="RP-301",workload="Deployment meshed/deployment"} 1' in site.metrics()
 
     api.delete("MutatingAdmissionPolicyBinding", "mesh")
-    api.delete("Job", "host", "acme")
+    api.delete("Job", "host", "meshed")
     api.wait_for("SovereignRegion", "france", lambda one: "deniedWorkloads" not in one["status"])
     assert "rempart_denied_workload{" not in site.metrics()
 
 
+def test_namespaces_that_spoil_the_probes_leave_the_region_ready(api: Api, site: Site) -> None:
+    spoiled = ("acme", "meshed", "older")
+    for namespace in spoiled:
+        api.create({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "size"},
+                    "spec": {"limits": [{"type": "Pod", "max": {"memory": "8Gi"}}]}}, namespace)
+    # The self-test takes one namespace a minute.
+    api.wait_for_condition("SovereignRegion", "france", "SelfTested", message="namespaces where the probes are inconclusive", timeout=200)
+    assert site.checks()["region"]["result"] == "Holds"
+    for namespace in spoiled:
+        api.delete("LimitRange", "size", namespace)
+    wait_until("pods without limits", lambda: all(dry_run(api, pod("try", pod_spec(ALLOWED)), one).ok for one in spoiled))
+
+
 def test_exception_is_refused_for_a_mistake(api: Api, site: Site) -> None:
     for flags, words in ((("--rule", "RP-101", "-n", "acme"), "cannot be waived"), (("--rule", "RP-399", "-n", "acme"), "no rule"),
-                         (("--rule", "RP-301", "-n", "acne"), "does not govern"), (("--rule", "RP-301"), "name the namespace")):
+                         (("--rule", "RP-301", "-n", "acne"), "does not govern"), (("--rule", "RP-301"), "name the namespace"),
+                         (("--rule", "RP-301", "-n", "acme", "--workload", "db*"), "without wildcards")):
         assert words in site.waive("--for", "1d", *flags, status=2)
     entry = {"name": "x", "rule": "RP-102", "namespace": "acme", "reason": "why", "until": "2100-01-01T00:00:00Z"}
     assert api.send("PATCH", api.path("SovereignRegion", "france"), {"spec": {"exceptions": [entry]}}).denied("spec.exceptions[0].rule")
@@ -187,19 +204,14 @@ def test_exception_in_every_namespace_passes_the_self_test_and_is_overdue_withou
     wait_until("the denial", lambda: dry_run(api, pod("try", pod_spec(FOREIGN)), "acme").denied("RP-301"))
 
 
-def selecting_spec(image: str) -> Object:
-    """Only Kubernetes 1.36 and newer add the region's node selector."""
-    return pod_spec(image, nodeSelector={"rempart.node-restriction.kubernetes.io/region": "france"})
-
-
 def reads_the_crd(api: Api) -> bool:
     return any(field(one, "spec.paramKind.kind") == "PerimeterParameters" for one in api.items("ValidatingAdmissionPolicy"))
 
 
 def test_no_request_is_misjudged_while_a_list_outgrows_the_copy_of_the_parameters(api: Api) -> None:
     def parameter_kind(gate: str) -> str:
-        assert dry_run(api, pod("try", selecting_spec(ALLOWED)), "acme").ok
-        assert dry_run(api, pod("try", selecting_spec(ALLOWED.replace("1", "2"))), "acme").denied("RP-303")
+        assert dry_run(api, pod("try", pod_spec(ALLOWED)), "acme").ok
+        assert dry_run(api, pod("try", pod_spec(ALLOWED.replace("1", "2"))), "acme").denied("RP-303")
         return field(api.get("ValidatingAdmissionPolicy", f"france.{gate}.rempart.dev"), "spec.paramKind.kind")
 
     def release(count: int, kind: str) -> None:
@@ -207,7 +219,7 @@ def test_no_request_is_misjudged_while_a_list_outgrows_the_copy_of_the_parameter
         api.patch("SovereignRegion", "france", {"spec": {"images": {"released": [DIGEST, *more]}}})
         wait_until(f"the policy to read a {kind}", lambda: parameter_kind("pods") == kind)
         if more:
-            many = pod("try", selecting_spec(f"registry.example/app@{more[-1]}"))
+            many = pod("try", pod_spec(f"registry.example/app@{more[-1]}"))
             many["spec"]["containers"] = [many["spec"]["containers"][0] | {"name": f"app-{number}"} for number in range(50)]
             wait_until("a pod of 50 containers", lambda: parameter_kind("bindings") == copy and dry_run(api, many, "acme").ok)
 
@@ -222,9 +234,9 @@ def test_first_requests_after_an_api_server_restart_get_their_verdicts(api: Api,
     site.operator.stop()
     try:
         site.cluster.restart_api_server()
-        dry_run(api, pod("try", selecting_spec(ALLOWED)), "acme").checked()
-        dry_run(api, workload("Deployment", "try", selecting_spec(ALLOWED)), "acme").checked()
-        assert dry_run(api, pod("try", selecting_spec(FOREIGN)), "acme").denied("RP-301")
+        dry_run(api, pod("try", pod_spec(ALLOWED)), "acme").checked()
+        dry_run(api, workload("Deployment", "try", pod_spec(ALLOWED)), "acme").checked()
+        assert dry_run(api, pod("try", pod_spec(FOREIGN)), "acme").denied("RP-301")
         assert bind(api, "try", "acme", "de-fra-1-a").denied("RP-102")
         assert not reads_the_crd(api)
     finally:

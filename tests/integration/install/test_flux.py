@@ -3,7 +3,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 
 import pytest
-from manifests import FRANCE
+from manifests import FRANCE, taint_unless_injected
 
 from lib.api import Object, field, load
 from lib.charts import ChartSupplier, create_chart
@@ -115,6 +115,7 @@ def documented_deployment(namespace: str) -> Object:
 
 def test_kustomization_follows_a_channel_as_documented(cluster: Cluster, git: GitFolder, cleanup: ExitStack) -> None:
     api, supplier = cluster.api, cleanup.enter_context(ChartSupplier(cluster))
+    taint_unless_injected(api)
     cluster.rempart("enforce", "france", "--yes")
     waves = [{"name": one, "namespaceSelector": {"matchLabels": {"wave": one}}} for one in NAMESPACES]
     variables, kustomization = load(yaml_block("airlock-charts.md", "postBuild"))

@@ -82,7 +82,7 @@ def docs(install: Any) -> Installation:
 
 
 def test_restart_moves_an_older_daemon_set_into_the_region(docs: Installation) -> None:
-    if docs.cluster.kubectl("get", "mutatingadmissionpolicies", status=None).status:
+    if not docs.api.mutates():
         pytest.skip("this API server has no MutatingAdmissionPolicy to add the node selector")
 
     def adds_selector() -> bool:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import pytest
+from manifests import taint_unless_injected
 
 from lib.api import Api, ApiError, Object
 from lib.chart import NAMESPACE
@@ -142,6 +143,7 @@ def test_seven_commands_enforce_and_update_an_application(provider: Provider, wo
                  "--supplier-key", "vendor.pub", "--approver", "operations.pub", "--soak", "0s", *provider.flags)
     assert f"{len(provider.zones)} of {len(provider.zones)} nodes qualify" in said and "will deny" not in said, said
     admin("helm", "install", "rempart", CHART, "-n", NAMESPACE, "--create-namespace", "-f", "rempart-values.yaml")
+    taint_unless_injected(api)
     cleanup.enter_context(cluster.start_operator(env={"POD_NAMESPACE": NAMESPACE}))
     wait_for_current(api, "SovereignRegion", "france")  # as `helm install --wait` does
     admin("kubectl", "label", "namespace", "acme", "rempart.dev/region=france")

@@ -3,7 +3,7 @@ import os
 from contextlib import ExitStack
 from pathlib import Path
 
-from manifests import write_scaleway_nodes
+from manifests import taint_unless_injected, write_scaleway_nodes
 
 from lib.api import field
 from lib.chart import NAMESPACE
@@ -31,7 +31,8 @@ def test_chart_goes_from_init_to_its_first_update(work: Path, cleanup: ExitStack
     plain_http_helm(newest_helm(), work)
     env = cluster.env | {"REGISTRY": supplier.host, "HOME": work, "PATH": f"{work}:{os.environ['PATH']}"}
     page = cleanup.enter_context(Process("quickstart", "bash", "-ex", "-o", "pipefail", "-c", "".join(code_blocks(PAGE, "sh")), env=env, cwd=work))
-    page.wait_until("the operator's Deployment", lambda: api.find("Deployment", "rempart", NAMESPACE))
+    page.wait_until("the region", lambda: api.find("SovereignRegion", "france"))
+    taint_unless_injected(api)
     cleanup.enter_context(cluster.start_operator(as_chart=True))
     assert page.wait(600) == 0
 

@@ -3,7 +3,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 
 import pytest
-from manifests import FRANCE
+from manifests import FRANCE, taint_unless_injected
 
 from lib.api import Api, Object, Response, field
 from lib.cluster import Cluster
@@ -45,6 +45,7 @@ def supplier() -> Iterator[Supplier]:
         images = {"registries": ["registry.example", supplier.host], "requireRelease": True, "released": [ALLOWED.split("@")[1]]}
         api.apply(custom_resource("SovereignRegion", "france", FRANCE | {"enforcement": "Enforce", "images": images}),
                   supplier.airlock([{"name": "all", "namespaceSelector": {}}]))
+        taint_unless_injected(api)
         stack.enter_context(cluster.start_operator(as_chart=True))
         wait_for_current(api, "SovereignRegion", "france")
         wait_for_current(api, "Airlock", "vendor", "WavesEnforced")

@@ -194,6 +194,10 @@ class Api:
         scope = f"/namespaces/{namespace}" if namespace and resource["namespaced"] else ""
         return f"{prefix}{scope}/{resource['name']}" + (f"/{quote(name)}" if name else "")
 
+    def mutates(self) -> bool:
+        """Whether the server has MutatingAdmissionPolicies, which add the region's node selector: Kubernetes 1.36 and newer."""
+        return self.send("GET", "/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolicies").ok
+
     def _path_of(self, resource: Object, name: str, namespace: str) -> str:
         return self.path(resource["kind"], name, field(resource, "metadata.namespace") or namespace, resource["apiVersion"])
 

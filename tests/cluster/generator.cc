@@ -423,9 +423,10 @@ Json Generator::Volume() {
 
 Json Generator::Binding() {
   Json target = {{"kind", One({"Node", "Node", "Node", "", "Pod", nullptr})}};
+  // From 1.37 on, the API server itself rejects a malformed name.
   if (!Rarely())
-    target["name"] =
-        One({node_, node_, foreign_, "no such node", node_ + " ", "é", "", nullptr, std::string(300, 'a')});
+    target["name"] = Sometimes() ? One({"no such node", node_ + " ", "é", "", nullptr, std::string(300, 'a')})
+                                 : One({node_, node_, foreign_, "no-such-node"});
   Json binding = Named("v1", "Binding");
   binding["target"] = Spoilt(std::move(target));
   if (Rarely()) binding["target"] = One({Json(nullptr), Json::object(), "x"});

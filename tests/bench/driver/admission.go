@@ -43,6 +43,7 @@ type Gate struct {
 	Refuses   bool     // bad pods; else it is a baseline
 	Processes []string // that must run for it
 	Workload  bool     // its pods are a TenantWorkload's: they come with the region's node selector
+	Injects   bool     // a peer that adds the node selector too
 	ByPlugin  bool     // its namespace leaves the selector to the server's PodNodeSelector
 }
 
@@ -55,6 +56,7 @@ var gates = []Gate{
 	{Name: "rempart-workload", Region: "mutation", Refuses: true, Workload: true},
 	{Name: "rempart-plugin", Region: "mutation", Refuses: true, ByPlugin: true},
 	{Name: "kyverno", Refuses: true, Processes: []string{"kyverno"}},
+	{Name: "kyverno-mutation", Refuses: true, Processes: []string{"kyverno"}, Injects: true},
 	{Name: "gatekeeper-cel", Refuses: true, Processes: []string{"gatekeeper"}},
 	{Name: "gatekeeper-rego", Refuses: true, Processes: []string{"gatekeeper"}},
 }
@@ -547,6 +549,11 @@ func (a *Admission) awaitGates(ctx context.Context, c *Cluster, peers map[string
 				continue
 			}
 		}
+		if gate.Injects {
+			if err := awaitSelector(ctx, c, gate); err != nil {
+				return nil, err
+			}
+		}
 		present = append(present, gate)
 	}
 	if err := a.verdicts(ctx, c, present); err != nil {
@@ -554,6 +561,19 @@ func (a *Admission) awaitGates(ctx context.Context, c *Cluster, peers map[string
 	}
 	progress("%d verdicts on %d pods are as they should be", a.result.Verdicts, len(edits))
 	return present, nil
+}
+
+// awaitSelector waits until the gate adds the node selector to a pod.
+func awaitSelector(ctx context.Context, c *Cluster, gate Gate) error {
+	for deadline := time.Now().Add(90 * time.Second); ; {
+		pod, err := c.API.Do(ctx, "POST", gate.path(), "application/json", gate.body(edits[0]))
+		if err == nil && strings.Contains(string(pod), `"nodeSelector":{"rempart.node-restriction.kubernetes.io/region"`) {
+			return nil
+		}
+		if time.Now().After(deadline) || !pause(ctx, 200*time.Millisecond) {
+			return errors.Join(fmt.Errorf("%s adds no node selector after 90 s", gate.Name), err)
+		}
+	}
 }
 
 // verdicts asks each gate about each pod.

@@ -15,6 +15,7 @@ var serverProcesses = []string{"kube-apiserver", "etcd"}
 var gateTitles = map[string]string{"none": "no policy", "floor": "one policy that says `true`", "rempart": "Rempart, with taintOutsideNodes", "rempart-mutation": "Rempart, by default: it injects the selector",
 	"rempart-workload": "the same, a workload's pod",
 	"rempart-plugin":   "the same, selector by PodNodeSelector",
+	"kyverno-mutation": "Kyverno, CEL, injecting the selector",
 	"kyverno":          "Kyverno, CEL", "gatekeeper-cel": "Gatekeeper, CEL", "gatekeeper-rego": "Gatekeeper, Rego"}
 
 func (r *AdmissionResult) title(gate Gate) string {
@@ -142,7 +143,9 @@ func (r *AdmissionResult) tableOf(out io.Writer, connections int) {
 		if floor > 0 && mean("floor") > 0 {
 			text += fmt.Sprintf(": %.2f of the floor's, by the means of all turns %.2f (aim: at most 1.15)", added[name]/floor, mean(name)/mean("floor"))
 		}
-		if best > 0 {
+		if gate := gateOf(name); gate.Region == "mutation" && !gate.Workload && !gate.ByPlugin && added["kyverno-mutation"] > 0 {
+			text += fmt.Sprintf("; %.2f of what Kyverno adds for the same work", added[name]/added["kyverno-mutation"])
+		} else if best > 0 {
 			text += fmt.Sprintf("; %.2f of what the best webhook adds, %s (aim: at most 0.50)", added[name]/best, of)
 		}
 		fmt.Fprintln(out, text)

@@ -3,9 +3,12 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 )
+
+var parameterResources = map[any]string{"PerimeterParameters": "perimeterparameters", "ValidatingAdmissionPolicyBinding": "validatingadmissionpolicybindings"}
 
 // writeCases writes what the floor and our gates ask of a pod, one file each, for the server's validator by itself
 // (../rules): the policy and the parameters as the server has them, and the pod as it comes to the gate.
@@ -34,15 +37,12 @@ func (a *Admission) writeCases(ctx context.Context, c *Cluster) error {
 		var err error
 		if gate.Region != "" {
 			policy = gate.Region + ".pods.rempart.dev"
-			if written["parameters"], err = get("/apis/rempart.dev/v1alpha1/perimeterparameters/" + gate.Region); err != nil {
-				return err
-			}
 		}
 		if written["policy"], err = get("/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies/" + policy); err != nil {
 			return err
 		}
-		if kind, _ := written["policy"].(object)["spec"].(object)["paramKind"].(object); kind["kind"] == "ValidatingAdmissionPolicyBinding" {
-			if written["parameters"], err = get("/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/" + gate.Region); err != nil {
+		if kind, _ := written["policy"].(object)["spec"].(object)["paramKind"].(object); kind != nil {
+			if written["parameters"], err = get(fmt.Sprintf("/apis/%s/%s/%s", kind["apiVersion"], parameterResources[kind["kind"]], gate.Region)); err != nil {
 				return err
 			}
 		}

@@ -46,7 +46,8 @@ type Result struct {
 	Aims     []Aim                `json:"aims"`
 	Runs     []*Run               `json:"runs"`
 	Ready    []*Ready             `json:"ready,omitempty"`
-	Ways     map[string][]float64 `json:"ways,omitempty"` // the API server's µs a request, by round
+	Ways     map[string][]float64 `json:"ways,omitempty"`    // the API server's µs a request, by round
+	Listing  map[string][]float64 `json:"listing,omitempty"` // the API server's µs a pod, by round
 }
 
 func loadAverage() string {
@@ -185,7 +186,7 @@ func command(ctx context.Context) error {
 	rest := flag.Duration("rest", time.Minute, "how long to watch a subject at rest; 0 for not at all")
 	steadyFor := flag.Duration("steady", 20*time.Second, "how long to send changes; 0 for not at all")
 	rate := flag.Float64("rate", 10, "how many changes a second then; one core of API server is saturated at 40")
-	phases := flag.String("phases", "cold,ready", "ready: until Ready, with scheduler and controllers; cold: all that is measured without; ways: what each way to write costs the server")
+	phases := flag.String("phases", "cold,ready", "ready: until Ready, with scheduler and controllers; cold: all that is measured without; ways: what each way to write costs the server; listing: what a start costs it for each pod")
 	arrivals := flag.Int("arrivals", 100, "workloads of the phase ready, three pods each; three nodes take 109 workloads")
 	arriving := flag.Float64("arriving", 5, "how many of them a second")
 	out := flag.String("out", "", "where the JSON goes")
@@ -213,8 +214,8 @@ func command(ctx context.Context) error {
 	}
 	turns := strings.Split(*phases, ",")
 	for _, phase := range turns {
-		if phase != "ready" && phase != "cold" && phase != "ways" {
-			return fmt.Errorf("-phases: %q is none of cold, ready, ways", phase)
+		if phase != "ready" && phase != "cold" && phase != "ways" && phase != "listing" {
+			return fmt.Errorf("-phases: %q is none of cold, ready, ways, listing", phase)
 		}
 	}
 	self, err := os.Executable()
@@ -240,6 +241,11 @@ func command(ctx context.Context) error {
 			return err
 		}
 		if err := save(*out, result); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(turns, "listing") {
+		if err := errors.Join(b.listing(ctx, *rounds, chosen, result), save(*out, result)); err != nil {
 			return err
 		}
 	}

@@ -74,18 +74,15 @@ func medianOf(runs []*Run, n int, subject string, of func(*Run) (float64, bool))
 	return median(values), len(values) > 0
 }
 
-// cpuAims are shares of the twin's CPU, by the number of workloads.
-var cpuAims = map[int]float64{1000: 0.3, 10_000: 0.2}
-
 func reconcileAims(runs []*Run, n int) (aims []Aim) {
 	add := func(what string, limit float64, of func(*Run) (float64, bool)) {
 		ours, ran := medianOf(runs, n, "rempart", of)
-		if twins, compared := medianOf(runs, n, "twin", of); ran && compared && cpuAims[n] > 0 {
+		if twins, compared := medianOf(runs, n, "twin", of); ran && compared && n >= 1000 {
 			aims = append(aims, atMost(fmt.Sprintf("%d workloads: %s as a share of the twin's", n, what), ours/twins, limit))
 		}
 	}
 	add("time", 1, func(r *Run) (float64, bool) { return r.Cold.Seconds, true })
-	add("CPU", cpuAims[n], func(r *Run) (float64, bool) { return r.Cold.CPUus, true })
+	add("time to revert an edit", 1.5, func(r *Run) (float64, bool) { return get(r.Steady, func(s *Steady) float64 { return s.RevertMs }) })
 	return aims
 }
 

@@ -110,6 +110,12 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if code < 300 && q.method != "GET" && !q.query.Has("dryRun") {
 		f.written(q, answer)
 	}
+	// The operator lists pods in pages, and then watches from that version.
+	if code < 300 && q.method == "GET" && q.resource == "pods" && q.namespace == "" && stringAt(answer, "metadata", "continue") == "" {
+		f.mutex.Lock()
+		f.listed[q.client+"/pods"] = true
+		f.mutex.Unlock()
+	}
 	w.Header().Set("Content-Length", fmt.Sprint(len(answer)))
 	w.WriteHeader(code)
 	_, _ = w.Write(answer)

@@ -16,7 +16,7 @@ spec:
     - {apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["pods"]}
     - {apiGroups: ["apps"], apiVersions: ["v1"], operations: ["CREATE"], resources: ["deployments"]}
 {{- else}}
-    namespaceSelector: {matchLabels: {bench.rempart.dev/subject: {{.Subject}}}}
+    namespaceSelector: {matchExpressions: [{key: bench.rempart.dev/subject, operator: In, values: [kyverno, kyverno-mutation]}]}
     resourceRules:
     - {apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE", "UPDATE"], resources: ["pods", "pods/ephemeralcontainers"]}
 {{- end}}
@@ -54,6 +54,27 @@ spec:
       variables.free || request.?subResource.orValue('') != 'ephemeralcontainers' ||
       request.userInfo.?groups.orValue([]).exists(g, g in {{cel .ExecGroups}})
     message: "RP-704 only those whom the region lists step into a pod"
+---
+apiVersion: policies.kyverno.io/v1
+kind: MutatingPolicy
+metadata: {name: selector}
+spec:
+  failurePolicy: Ignore
+  evaluation: {admission: {enabled: true}, background: {enabled: false}}
+  autogen:
+    podControllers: {controllers: []}
+    mutatingAdmissionPolicy: {enabled: false}
+  matchConstraints:
+    namespaceSelector: {matchLabels: {bench.rempart.dev/subject: kyverno-mutation}}
+    resourceRules:
+    - {apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["pods"]}
+  mutations:
+  - patchType: JSONPatch
+    jsonPatch:
+      expression: >-
+        has(object.spec.nodeSelector) ?
+        [JSONPatch{op: "add", path: "/spec/nodeSelector/rempart.node-restriction.kubernetes.io~1region", value: "france"}] :
+        [JSONPatch{op: "add", path: "/spec/nodeSelector", value: {"rempart.node-restriction.kubernetes.io/region": "france"}}]
 {{- else}}
 ---
 apiVersion: policies.kyverno.io/v1

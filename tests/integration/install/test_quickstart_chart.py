@@ -6,7 +6,6 @@ from pathlib import Path
 from manifests import taint_unless_injected, write_scaleway_nodes
 
 from lib.api import field
-from lib.chart import NAMESPACE
 from lib.charts import ChartSupplier, create_chart, plain_http_helm, role_files
 from lib.cluster import Cluster
 from lib.helm import newest_helm

@@ -143,7 +143,7 @@ func (r *AdmissionResult) tableOf(out io.Writer, connections int) {
 		if floor > 0 && mean("floor") > 0 {
 			text += fmt.Sprintf(": %.2f of the floor's, by the means of all turns %.2f (aim: at most 1.15)", added[name]/floor, mean(name)/mean("floor"))
 		}
-		if gate := gateOf(name); gate.Region == "mutation" && !gate.Workload && !gate.ByPlugin && added["kyverno-mutation"] > 0 {
+		if name == "rempart-mutation" && added["kyverno-mutation"] > 0 {
 			text += fmt.Sprintf("; %.2f of what Kyverno adds for the same work", added[name]/added["kyverno-mutation"])
 		} else if best > 0 {
 			text += fmt.Sprintf("; %.2f of what the best webhook adds, %s (aim: at most 0.50)", added[name]/best, of)

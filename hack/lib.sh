@@ -261,6 +261,11 @@ conformance_dir() { say "$(tools_dir)/conformance"; }
 OIDC_PACKAGE=$ROOT/tests/integration/oidc-provider
 oidc_dir() { say "$CACHE/tools/oidc-$(cksum <"$OIDC_PACKAGE/package-lock.json" | cut -d' ' -f1)"; }
 
+# keycloak_dir: where `hack/bootstrap keycloak` puts Keycloak. The digest is that of keycloak-quarkus-dist's tar.gz on Maven Central.
+KEYCLOAK_VERSION=26.7.3
+KEYCLOAK_SHA256=77657f30b7e90d70f727712ce1c967f430fd6a5e9f458d32d8c6df0635345f47
+keycloak_dir() { say "$CACHE/tools/keycloak-$KEYCLOAK_VERSION-${KEYCLOAK_SHA256:0:8}"; }
+
 # pod_security_fixtures: where the pods are that Pod Security admission's own tests hold to the level restricted, in its
 # newest version: pass/*.yaml and fail/*.yaml, as hack/bootstrap takes them from the module that hack/control-plane pins
 pod_security_fixtures() { say "$(tools_dir)/pod-security-restricted"; }

@@ -128,10 +128,33 @@ spec:
                               maxLength: 253
                               pattern: ^[!-~]+$
                               type: string
+                            mfaValues:
+                              additionalProperties:
+                                items:
+                                  maxLength: 100
+                                  pattern: ^[!-~]+$
+                                  type: string
+                                maxItems: 8
+                                minItems: 1
+                                type: array
+                                x-kubernetes-list-type: set
+                              description: Values that mean MFA at this issuer, besides the standard ones, by key as in `require`. The check `mfa` holds if `require` accepts only such values for a key.
+                              maxProperties: 3
+                              minProperties: 1
+                              type: object
+                              x-kubernetes-validations:
+                              - message: write each key like rempart.dev/acr, in at most 63 characters
+                                rule: self.all(key, size(key) <= 63 && key.matches('^[a-z0-9.-]+/[a-z0-9._-]+$'))
                             name:
                               description: The issuer's name in messages and reports.
                               maxLength: 63
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                              type: string
+                            proof:
+                              description: 'What tells this issuer''s login from a client certificate with the same name. `TokenID`: the token has a `jti` claim. `IssuerClaim`: the extra `rempart.dev/iss` equals `url`. Default: the extras of `require`; without `require`, either of the two.'
+                              enum:
+                              - TokenID
+                              - IssuerClaim
                               type: string
                             require:
                               additionalProperties:
@@ -143,7 +166,7 @@ spec:
                                 minItems: 1
                                 type: array
                                 x-kubernetes-list-type: set
-                              description: Requirements on a login, such as MFA. Each key is a key of `userInfo.extra`, such as `rempart.dev/amr`, and the login needs one of its listed values. Without this field, a login needs a token with a `jti` claim.
+                              description: Requirements on a login, such as MFA. Each key is a key of `userInfo.extra`, such as `rempart.dev/amr`, and the login needs one of its listed values. Write a boolean claim's value as `"true"`.
                               maxProperties: 3
                               minProperties: 1
                               type: object
@@ -172,6 +195,10 @@ spec:
                           - name
                           - usernamePrefix
                           type: object
+                          x-kubernetes-validations:
+                          - fieldPath: .proof
+                            message: needs the issuer's url, to compare the claim iss with
+                            rule: '!has(self.proof) || self.proof != ''IssuerClaim'' || has(self.url)'
                         maxItems: 16
                         minItems: 1
                         type: array
@@ -221,6 +248,30 @@ spec:
                     maxItems: 100
                     type: array
                     x-kubernetes-list-type: set
+                  reviewed:
+                    description: 'Who is meant to reach tenants'' data from outside their namespaces. It allows and denies nothing: the check `tenant-isolation` holds only if every such subject is listed. `kubectl rempart access review --propose` prints it. See docs/access-review.md.'
+                    properties:
+                      admins:
+                        description: People who administer the cluster, as `group:<name>` or `user:<name>`. Those in `access.admins` count too.
+                        items:
+                          maxLength: 253
+                          minLength: 6
+                          pattern: ^(group|user):.*[^:]$
+                          type: string
+                        maxItems: 1000
+                        type: array
+                        x-kubernetes-list-type: set
+                      controllers:
+                        description: Controllers that serve all tenants, as `user:system:serviceaccount:NAMESPACE:NAME`, `user:<name>` or `group:<name>`.
+                        items:
+                          maxLength: 253
+                          minLength: 6
+                          pattern: ^(group|user):.*[^:]$
+                          type: string
+                        maxItems: 1000
+                        type: array
+                        x-kubernetes-list-type: set
+                    type: object
                   support:
                     description: Allows time-limited support access that a tenant approves. Its rules deny in every enforcement mode. Without it, no support account can be created or get a token. See crds/supportaccess.md.
                     properties:
@@ -273,9 +324,35 @@ spec:
                 - Enforce
                 type: string
               exceptions:
-                description: Rules that are waived for one workload or namespace, until a date. `kubectl rempart exception add` writes an entry. See docs/exceptions.md.
+                description: Rules that are waived for one workload or namespace, and findings of the checks that are accepted, until a date. `kubectl rempart exception add` writes an entry. See docs/exceptions.md.
                 items:
                   properties:
+                    access:
+                      description: 'The accepted kinds of access, as `kubectl rempart access review` names them. If the binding''s role gains another, the finding is back. Default: all kinds.'
+                      items:
+                        maxLength: 32
+                        type: string
+                      maxItems: 32
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
+                    binding:
+                      description: The accepted RoleBinding as `NAMESPACE/NAME`, or the name of a ClusterRoleBinding.
+                      maxLength: 512
+                      minLength: 1
+                      type: string
+                    checks:
+                      description: The checks that leave out the accepted finding. `local-identity` includes `mfa` and `separate-issuers`.
+                      items:
+                        enum:
+                        - tenant-isolation
+                        - support-consent
+                        - local-identity
+                        type: string
+                      maxItems: 3
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
                     name:
                       description: The exception's name, which the status, the report and alerts show.
                       maxLength: 63
@@ -287,7 +364,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
                     reason:
-                      description: Why the rule is waived. The status and the report show it.
+                      description: Why the exception is needed. The status and the report show it.
                       maxLength: 256
                       minLength: 1
                       type: string
@@ -340,6 +417,12 @@ spec:
                       - RP-606
                       - RP-608
                       type: string
+                    subject:
+                      description: The accepted subject of the binding, as `group:<name>` or `user:<name>`.
+                      maxLength: 253
+                      minLength: 6
+                      pattern: ^(group|user):.*[^:]$
+                      type: string
                     until:
                       description: When the exception ends. Nothing is evicted then, and the entry can stay.
                       format: date-time
@@ -351,11 +434,12 @@ spec:
                       type: string
                   required:
                   - name
-                  - rule
-                  - namespace
                   - reason
                   - until
                   type: object
+                  x-kubernetes-validations:
+                  - message: give rule and namespace to waive a rule, or checks, binding and subject to accept a finding
+                    rule: 'has(self.rule) ? has(self.__namespace__) && !has(self.checks) && !has(self.binding) && !has(self.subject) && !has(self.access) : has(self.checks) && has(self.binding) && has(self.subject) && !has(self.__namespace__) && !has(self.workload)'
                 maxItems: 100
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1287,6 +1371,10 @@ spec:
                     description: How often existing objects are audited. 0 if that audit is off.
                     format: int64
                     type: integer
+                  classifiedSince:
+                    description: When an operator first classified the region's RBAC subjects. Without `spec.access.reviewed`, older bindings of a tenant's people or of the support issuer's are reported, but fire no alert.
+                    format: date-time
+                    type: string
                   intervalSeconds:
                     description: How often the heartbeat is written.
                     format: int64
@@ -1295,6 +1383,9 @@ spec:
                     description: One entry for each compliance check.
                     items:
                       properties:
+                        cause:
+                          description: The check whose failure explains this result.
+                          type: string
                         check:
                           description: The check's ID.
                           type: string
@@ -1303,6 +1394,10 @@ spec:
                           type: string
                         result:
                           description: '`Holds` (passed), `Violated`, `Unknown` or `NotConfigured`.'
+                          type: string
+                        since:
+                          description: Since when the check has had this result without a gap in the heartbeats.
+                          format: date-time
                           type: string
                       type: object
                     type: array

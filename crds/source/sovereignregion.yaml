@@ -596,15 +596,21 @@ spec:
                 items: {$from: object_name}
               exceptions:
                 description: >-
-                  Rules that are waived for one workload or namespace, until a date. `kubectl rempart exception add` writes an
-                  entry. See docs/exceptions.md.
+                  Rules that are waived for one workload or namespace, and findings of the checks that are accepted, until a
+                  date. `kubectl rempart exception add` writes an entry. See docs/exceptions.md.
                 type: array
                 maxItems: 100
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys: [name]
                 items:
                   type: object
-                  required: [name, rule, namespace, reason, until]
+                  required: [name, reason, until]
+                  x-kubernetes-validations:
+                  - rule: >-
+                      has(self.rule) ? has(self.__namespace__) && !has(self.checks) && !has(self.binding) && !has(self.subject) &&
+                      !has(self.access) : has(self.checks) && has(self.binding) && has(self.subject) && !has(self.__namespace__) &&
+                      !has(self.workload)
+                    message: give rule and namespace to waive a rule, or checks, binding and subject to accept a finding
                   properties:
                     name:
                       description: The exception's name, which the status, the report and alerts show.
@@ -633,7 +639,31 @@ spec:
                       type: string
                       maxLength: 63
                       pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
-                    reason: {type: string, minLength: 1, maxLength: 256, description: Why the rule is waived. The status and the report show it.}
+                    checks:
+                      description: The checks that leave out the accepted finding. `local-identity` includes `mfa` and `separate-issuers`.
+                      type: array
+                      minItems: 1
+                      maxItems: 3
+                      x-kubernetes-list-type: set
+                      items: {type: string, enum: [tenant-isolation, support-consent, local-identity]}
+                    binding:
+                      description: The accepted RoleBinding as `NAMESPACE/NAME`, or the name of a ClusterRoleBinding.
+                      type: string
+                      minLength: 1
+                      maxLength: 512
+                    subject:
+                      description: The accepted subject of the binding, as `group:<name>` or `user:<name>`.
+                      $from: identity
+                    access:
+                      description: >-
+                        The accepted kinds of access, as `kubectl rempart access review` names them. If the binding's role gains
+                        another, the finding is back. Default: all kinds.
+                      type: array
+                      minItems: 1
+                      maxItems: 32
+                      x-kubernetes-list-type: set
+                      items: {type: string, maxLength: 32}
+                    reason: {type: string, minLength: 1, maxLength: 256, description: Why the exception is needed. The status and the report show it.}
                     until:
                       description: When the exception ends. Nothing is evicted then, and the entry can stay.
                       type: string
@@ -1132,6 +1162,27 @@ spec:
                     maxItems: 100
                     x-kubernetes-list-type: set
                     items: {$from: identity, pattern: '^((group|user):.*[^:]|nobody)$'}
+                  reviewed:
+                    description: >-
+                      Who is meant to reach tenants' data from outside their namespaces. It allows and denies nothing: the check
+                      `tenant-isolation` holds only if every such subject is listed. `kubectl rempart access review --propose`
+                      prints it. See docs/access-review.md.
+                    type: object
+                    properties:
+                      admins:
+                        description: People who administer the cluster, as `group:<name>` or `user:<name>`. Those in `access.admins` count too.
+                        type: array
+                        maxItems: 1000
+                        x-kubernetes-list-type: set
+                        items: {$from: identity}
+                      controllers:
+                        description: >-
+                          Controllers that serve all tenants, as `user:system:serviceaccount:NAMESPACE:NAME`, `user:<name>` or
+                          `group:<name>`.
+                        type: array
+                        maxItems: 1000
+                        x-kubernetes-list-type: set
+                        items: {$from: identity}
                   support:
                     description: >-
                       Allows time-limited support access that a tenant approves. Its rules deny in every enforcement mode. Without
@@ -1190,6 +1241,10 @@ spec:
                         items:
                           type: object
                           required: [name, usernamePrefix]
+                          x-kubernetes-validations:
+                          - fieldPath: .proof
+                            rule: "!has(self.proof) || self.proof != 'IssuerClaim' || has(self.url)"
+                            message: needs the issuer's url, to compare the claim iss with
                           properties:
                             name:
                               description: The issuer's name in messages and reports.
@@ -1207,8 +1262,8 @@ spec:
                             require:
                               description: >-
                                 Requirements on a login, such as MFA. Each key is a key of `userInfo.extra`, such as
-                                `rempart.dev/amr`, and the login needs one of its listed values. Without this field, a login needs
-                                a token with a `jti` claim.
+                                `rempart.dev/amr`, and the login needs one of its listed values. Write a boolean claim's value
+                                as `"true"`.
                               type: object
                               # With these limits, RP-714 fits the API server's 100,000 characters for an expression.
                               minProperties: 1
@@ -1222,6 +1277,29 @@ spec:
                                 maxItems: 8
                                 x-kubernetes-list-type: set
                                 items: {$from: login_word, maxLength: 100}
+                            mfaValues:
+                              description: >-
+                                Values that mean MFA at this issuer, besides the standard ones, by key as in `require`. The check
+                                `mfa` holds if `require` accepts only such values for a key.
+                              type: object
+                              minProperties: 1
+                              maxProperties: 3
+                              x-kubernetes-validations:
+                              - rule: self.all(key, size(key) <= 63 && key.matches('^[a-z0-9.-]+/[a-z0-9._-]+$'))
+                                message: write each key like rempart.dev/acr, in at most 63 characters
+                              additionalProperties:
+                                type: array
+                                minItems: 1
+                                maxItems: 8
+                                x-kubernetes-list-type: set
+                                items: {$from: login_word, maxLength: 100}
+                            proof:
+                              description: >-
+                                What tells this issuer's login from a client certificate with the same name. `TokenID`: the token
+                                has a `jti` claim. `IssuerClaim`: the extra `rempart.dev/iss` equals `url`. Default: the extras of
+                                `require`; without `require`, either of the two.
+                              type: string
+                              enum: [TokenID, IssuerClaim]
                             url:
                               description: >-
                                 The issuer's `https://` URL, as in the claim `iss`. A login whose extra `rempart.dev/iss` differs
@@ -1347,6 +1425,12 @@ spec:
                     format: date-time
                   intervalSeconds: {type: integer, format: int64, description: How often the heartbeat is written.}
                   auditIntervalSeconds: {type: integer, format: int64, description: How often existing objects are audited. 0 if that audit is off.}
+                  classifiedSince:
+                    description: >-
+                      When an operator first classified the region's RBAC subjects. Without `spec.access.reviewed`, older bindings
+                      of a tenant's people or of the support issuer's are reported, but fire no alert.
+                    type: string
+                    format: date-time
                   results:
                     description: One entry for each compliance check.
                     type: array
@@ -1357,6 +1441,11 @@ spec:
                         check: {type: string, description: "The check's ID."}
                         result: {type: string, description: "`Holds` (passed), `Violated`, `Unknown` or `NotConfigured`."}
                         message: {type: string, description: "Why the check is violated, or why its result is unknown."}
+                        cause: {type: string, description: The check whose failure explains this result.}
+                        since:
+                          description: Since when the check has had this result without a gap in the heartbeats.
+                          type: string
+                          format: date-time
               workloads:
                 description: How many TenantWorkloads name this region.
                 type: integer

@@ -69,6 +69,7 @@ show labeled "kubectl label node $node topology.kubernetes.io/zone=de-fra-1 --ov
 must soon is_refused "$session"
 show 'permission denied' "$encrypt | jq -r '.errors[0]'"
 unset CURL_CA_BUNDLE
+must becomes sovereignregion/france '.status.checks.results[?(@.check=="placement")].result' Violated
 must kubectl label node "$node" "topology.kubernetes.io/zone=$zone" --overwrite
 must becomes sovereignregion/france .status.nodes.qualified 3
 
@@ -108,6 +109,8 @@ heading 'Do the promises hold?'
 all_hold() { [[ $(kubectl rempart status) =~ residency\ +holds.*keys\ +holds.*updates\ +holds ]]; }
 must soon all_hold
 show 'updates +holds' 'kubectl rempart status'
+comment 'They hold now. The history still has the time when pods ran on the node in Frankfurt.'
+show 'acme' "kubectl rempart report -o json | jq -r '.regions[0].history.events[] | select(.namespace == \"acme\") | [.start, .end, .namespace, .cause] | join(\"  \")'"
 must kubectl rempart report --html "$ROOT/build/demo-report.html"
 heading "The report for auditors is in $ROOT/build/demo-report.html"
 if [[ $keep ]]; then

@@ -36,6 +36,21 @@ bool PrefixesOverlap(std::string_view a, std::string_view b) { return a.starts_w
 const TextRule kLoginWordRule{IsLoginWord, "1 to 253 ASCII characters without spaces"};
 const TextRule kIssuerUrlRule{IsIssuerUrl, "an https:// address of at most 253 ASCII characters"};
 
+RegionRules::Issuer::Values ReadExtraValues(const Field& at, SpecReader& reader) {
+  RegionRules::Issuer::Values all;
+  if (!reader.Object(at, SpecReader::Need::kOptional)) return all;
+  if (at.value.Size() == 0 || at.value.Size() > kMaxRequiredExtras) {
+    reader.Refuse(at, "must have 1 to 3 keys");
+    return all;
+  }
+  at.value.ForEachMember([&](std::string_view key, kube::View values) {
+    const Field member{values, at.path + "." + CleanText(key, kMaxLoginText)};
+    if (!IsExtraKey(key)) reader.Refuse(member, "is not a key of userInfo.extra: write it like rempart.dev/amr");
+    all[std::string(key)] = reader.Texts(member, 1, kMaxRequiredValues, kLoginWordRule);
+  });
+  return all;
+}
+
 RegionRules::Issuer ReadIssuer(const Field& at, SpecReader& reader) {
   using enum SpecReader::Need;
   RegionRules::Issuer issuer;
@@ -49,17 +64,13 @@ RegionRules::Issuer ReadIssuer(const Field& at, SpecReader& reader) {
                                      {"usernameClaim", &issuer.username_claim},
                                      {"groupsClaim", &issuer.groups_claim}})
     if (at[name].value.exists()) *member = reader.Text(at[name], kLoginWordRule, kRequired);
-  const Field require = at["require"];
-  if (!reader.Object(require, kOptional)) return issuer;
-  if (require.value.Size() == 0 || require.value.Size() > kMaxRequiredExtras) {
-    reader.Refuse(require, "must have 1 to 3 keys");
-    return issuer;
-  }
-  require.value.ForEachMember([&](std::string_view key, kube::View values) {
-    const Field member{values, require.path + "." + CleanText(key, kMaxLoginText)};
-    if (!IsExtraKey(key)) reader.Refuse(member, "is not a key of userInfo.extra: write it like rempart.dev/amr");
-    issuer.require[std::string(key)] = reader.Texts(member, 1, kMaxRequiredValues, kLoginWordRule);
-  });
+  issuer.require = ReadExtraValues(at["require"], reader);
+  issuer.mfa_values = ReadExtraValues(at["mfaValues"], reader);
+  using Proof = RegionRules::Issuer::Proof;
+  issuer.proof = reader.OneOf<Proof>(at["proof"], {{"TokenID", Proof::kTokenId}, {"IssuerClaim", Proof::kIssuerClaim}},
+                                     Proof::kAny);
+  if (issuer.proof == Proof::kIssuerClaim && issuer.url.empty())
+    reader.Refuse(at["proof"], "needs the issuer's url, to compare the claim iss with");
   return issuer;
 }
 
@@ -101,17 +112,26 @@ bool MeansMfa(std::string_view key, std::string_view value) {
   // RFC 8176. Not sms and tel, which are too weak for administration.
   constexpr auto kMethods =
       std::to_array<std::string_view>({"mfa", "otp", "hwk", "swk", "sc", "fpt", "face", "iris", "retina", "vbm"});
-  // REFEDS and OpenID PAPE. Any other level means what its provider wants.
+  // ProConnect, REFEDS and OpenID PAPE. Any other level means what its provider wants.
   constexpr auto kLevels = std::to_array<std::string_view>(
-      {"mfa", "https://refeds.org/profile/mfa", "http://schemas.openid.net/pape/policies/2007/06/multi-factor",
+      {"mfa", "eidas0-mfa", "eidas1-mfa", "eidas2", "eidas3", "https://refeds.org/profile/mfa",
+       "http://schemas.openid.net/pape/policies/2007/06/multi-factor",
        "http://schemas.openid.net/pape/policies/2007/06/multi-factor-physical"});
   return (key == kMethodsExtra && std::ranges::count(kMethods, value) > 0) ||
          (key == kLevelExtra && std::ranges::count(kLevels, value) > 0);
 }
 
+bool DeclaresMfa(const RegionRules::Issuer& issuer, const std::string& key, std::string_view value) {
+  const auto declared = issuer.mfa_values.find(key);
+  return declared != issuer.mfa_values.end() && std::ranges::count(declared->second, value) > 0 &&
+         !(key == kMethodsExtra && value == "pwd");
+}
+
 bool RequiresMfa(const RegionRules::Issuer& issuer) {
-  return std::ranges::any_of(issuer.require, [](const auto& extra) {
-    return std::ranges::all_of(extra.second, [&](const std::string& value) { return MeansMfa(extra.first, value); });
+  return std::ranges::any_of(issuer.require, [&](const auto& extra) {
+    return std::ranges::all_of(extra.second, [&](const std::string& value) {
+      return MeansMfa(extra.first, value) || DeclaresMfa(issuer, extra.first, value);
+    });
   });
 }
 
@@ -119,9 +139,9 @@ bool EnforcesMfa(const RegionRules::Identity& identity, const RegionRules::Issue
   return identity.enforcement == RegionRules::Enforcement::kEnforce && RequiresMfa(issuer);
 }
 
-std::string RequirementText(const RegionRules::Issuer& issuer) {
+std::string ValuesText(const RegionRules::Issuer::Values& all) {
   std::string text;
-  for (const auto& [key, values] : issuer.require)
+  for (const auto& [key, values] : all)
     text += fmt::format("{}{}={}", text.empty() ? "" : ", ", key, fmt::join(values, "|"));
   return text;
 }

@@ -17,6 +17,9 @@ inline constexpr char kIssuerExtra[] = "rempart.dev/iss", kMethodsExtra[] = "rem
 inline constexpr char kCredentialExtra[] = "authentication.kubernetes.io/credential-id";
 inline constexpr char kTokenCredential[] = "JTI=", kCertificateCredential[] = "X509SHA256=";
 
+// A dry run that creates a ConfigMap of this name gets this warning, and that of RP-714 if the login fails it.
+inline constexpr char kLoginCheckName[] = "rempart-identity-check", kLoginCheckAnswer[] = "the login was evaluated";
+
 inline constexpr char kServiceAccountPrefix[] = "system:serviceaccount:", kNodeUserPrefix[] = "system:node:";
 // Kubernetes' own users, besides nodes. Not all of system:*, since system:admin is a person in k3s and OpenShift.
 inline constexpr auto kComponentUsers = std::to_array<const char*>(
@@ -33,11 +36,14 @@ const RegionRules::Issuer* IssuerOf(const RegionRules::Identity& identity, std::
 
 // Whether this value of the extra `key` is known to mean a second factor.
 bool MeansMfa(std::string_view key, std::string_view value);
-// Whether every login that meets the issuer's `require` has such a value.
+// Whether the issuer's mfaValues say so. A password never counts.
+bool DeclaresMfa(const RegionRules::Issuer& issuer, const std::string& key, std::string_view value);
+// Whether every login that meets the issuer's `require` has a value of either kind.
 bool RequiresMfa(const RegionRules::Issuer& issuer);
 // Whether admission denies a login of this issuer that lacks a second factor.
 bool EnforcesMfa(const RegionRules::Identity& identity, const RegionRules::Issuer& issuer);
 // Returns "rempart.dev/acr=gold, rempart.dev/amr=otp|hwk", or "".
-std::string RequirementText(const RegionRules::Issuer& issuer);
+std::string ValuesText(const RegionRules::Issuer::Values& all);
+inline std::string RequirementText(const RegionRules::Issuer& issuer) { return ValuesText(issuer.require); }
 
 }  // namespace rempart::api

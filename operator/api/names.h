@@ -31,6 +31,8 @@ inline constexpr kube::Resource kAdmissionPolicyBindings{"admissionregistration.
 inline constexpr kube::Resource kNodes{"", "v1", "nodes", "Node", false};
 inline constexpr kube::Resource kPods{"", "v1", "pods", "Pod", true};
 inline constexpr kube::Resource kConfigMaps{"", "v1", "configmaps", "ConfigMap", true};
+// In the operator's namespace: the newest entries of the checks' history. Its key `head` names the last, NUMBER:HASH.
+inline constexpr char kHistoryConfigMap[] = "rempart-history";
 inline constexpr kube::Resource kNamespaces{"", "v1", "namespaces", "Namespace", false};
 inline constexpr kube::Resource kNetworkPolicies{"networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy", true};
 inline constexpr kube::Resource kDeployments{"apps", "v1", "deployments", "Deployment", true};

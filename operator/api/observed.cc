@@ -90,6 +90,11 @@ bool IsLocationLabel(std::string_view key) {
          (domain.size() == kRestricted.size() || domain[domain.size() - kRestricted.size() - 1] == '.');
 }
 
+// A kubelet chooses its taints, so the wait must end.
+WallTime Node::AwaitsLocationUntil() const {
+  return topology_region.empty() && HasTaint(kAwaitsCloudTaint) ? meta.created + std::chrono::minutes(5) : WallTime();
+}
+
 bool Node::HasTaint(std::string_view key) const {
   return std::ranges::any_of(taints, [key](const Taint& taint) { return taint.key == key; });
 }

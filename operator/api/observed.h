@@ -67,6 +67,9 @@ struct Node {
   // Whether a hold or a pause keeps the pods on this lost node.
   bool IsLossSuspended() const;
   bool HasTaint(std::string_view key) const;
+  // It has just registered, and its cloud controller has not labelled it yet: until then, its pods do not count as
+  // outside. The time is in the past for any other node.
+  WallTime AwaitsLocationUntil() const;
 };
 inline constexpr std::size_t kMaxLocationLabels = 8;
 Result<Node> DecodeNode(kube::View object);

@@ -311,7 +311,17 @@ RegionRules::Support ReadSupport(const Field& at, SpecReader& reader) {
   return support;
 }
 
+// No rule depends on these lists, so an odd entry only explains nobody. It must not stall the region.
+RegionRules::Access::Reviewed ReadReviewed(kube::View at) {
+  RegionRules::Access::Reviewed reviewed;
+  at["admins"].ForEachElement([&](kube::View one) { reviewed.admins.emplace_back(one.Str()); });
+  at["controllers"].ForEachElement([&](kube::View one) { reviewed.controllers.emplace_back(one.Str()); });
+  return reviewed;
+}
+
 }  // namespace
+
+bool IsIdentityEntry(std::string_view text) { return IsIdentity(text) && !text.contains('\n'); }
 
 std::string_view LevelOf(RegionRules::PodSecurity level) {
   switch (level) {
@@ -365,6 +375,7 @@ RegionRules ReadRegionRules(const Field& spec, SpecReader& reader) {
       rules.access.identity = ReadIdentity(identity, reader);
       rules.access.identity->except = Names(identity["except"], reader, kIdentityRule);
     }
+    if (at["reviewed"].value.IsObject()) rules.access.reviewed = ReadReviewed(at["reviewed"].value);
   }
   return rules;
 }

@@ -83,11 +83,14 @@ struct RegionRules {
   // An identity provider that people log in with. The API server tells its users by their prefix.
   struct Issuer {
     std::string name, username_prefix;
-    // A login needs one of the values of each key of userInfo.extra. Empty: it needs a token with an ID.
-    std::map<std::string, std::vector<std::string>> require{};
-    std::string url{};  // "" if not given
+    using Values = std::map<std::string, std::vector<std::string>>;  // by key of userInfo.extra
+    Values require{};                                                // a login needs one of the values of each key
+    std::string url{};                                               // "" if not given
     // Only for the settings that the plugin prints.
     std::string client_id = "kubernetes", username_claim = "sub", groups_claim = "groups";
+    // What tells a login from a certificate with the same name. kAny: `require`, or without it one of the others.
+    enum class Proof : std::uint8_t { kAny, kTokenId, kIssuerClaim } proof = Proof::kAny;
+    Values mfa_values{};  // that mean MFA at this issuer, besides the standard ones
   };
   // See docs/identity.md.
   struct Identity {
@@ -105,6 +108,10 @@ struct RegionRules {
     std::vector<std::string> node_proxy{};   // who may use nodes/proxy on the region's nodes, other than for metrics
     std::optional<Support> support{};        // not given: no support account can be created or used
     std::optional<Identity> identity{};
+    struct Reviewed {
+      std::vector<std::string> admins, controllers;
+    };
+    std::optional<Reviewed> reviewed{};  // who is meant to reach tenants' data; only the checks read it
   };
 
   Enforcement enforcement = Enforcement::kAudit;
@@ -124,6 +131,9 @@ std::string_view LevelOf(RegionRules::PodSecurity level);
 
 std::string_view NameOf(RegionRules::Enforcement mode);
 RegionRules::Enforcement ReadEnforcement(const Field& at, SpecReader& reader);  // Audit if absent
+
+// Whether the CRD accepts the text in a list of spec.access.
+bool IsIdentityEntry(std::string_view text);
 
 // `spec`: the region's. What the schema would have refused is told to the reader.
 RegionRules ReadRegionRules(const Field& spec, SpecReader& reader);

@@ -20,10 +20,30 @@ std::vector<RuleException> ReadExceptions(kube::View spec) {
     const auto until = ParseTime(entry["until"].Str());
     const auto is_name = kRegionNameRule.holds;
     if (!until || !is_name(one.name) || !is_name(one.ns) || (entry["workload"].exists() && !is_name(one.workload)) ||
-        all.size() == kMaxExceptions)
+        !entry["rule"].exists() || all.size() == kMaxExceptions)
       return;
     one.until = std::max(*until, WallTime());  // so that differences cannot overflow
     all.push_back(std::move(one));
+  });
+  return all;
+}
+
+std::vector<AcceptedFinding> ReadAcceptedFindings(kube::View spec) {
+  std::vector<AcceptedFinding> all;
+  spec["exceptions"].ForEachElement([&](kube::View entry) {
+    const auto until = ParseTime(entry["until"].Str());
+    if (!until || !entry["binding"].exists() || !kRegionNameRule.holds(entry["name"].Str()) ||
+        all.size() == kMaxExceptions)
+      return;
+    AcceptedFinding& one =
+        all.emplace_back(AcceptedFinding{.name = std::string(entry["name"].Str()),
+                                         .checks = {},
+                                         .binding = std::string(entry["binding"].Str()),
+                                         .subject = std::string(entry["subject"].Str()),
+                                         .reason = Printable(entry["reason"].Str(), 2 * kMaxExceptionReason),
+                                         .until = std::max(*until, WallTime())});
+    entry["checks"].ForEachElement([&](kube::View check) { one.checks.emplace_back(check.Str()); });
+    entry["access"].ForEachElement([&](kube::View kind) { one.access.emplace_back(kind.Str()); });
   });
   return all;
 }

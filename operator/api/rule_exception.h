@@ -1,5 +1,5 @@
-// An entry of a region's spec.exceptions: one rule is waived for a workload or a namespace, until a date. See
-// docs/exceptions.md. Pure; any thread.
+// The entries of a region's spec.exceptions. Each waives one rule for a workload or a namespace, or accepts a finding
+// of the checks, until a date. See docs/exceptions.md. Pure; any thread.
 #pragma once
 
 #include <chrono>
@@ -32,6 +32,18 @@ struct RuleException {
   std::string Scope() const { return ns + "/" + (workload.empty() ? "*" : workload); }
   bool operator==(const RuleException&) const = default;
 };
+
+// The checks leave out the access that one RBAC binding gives one subject.
+struct AcceptedFinding {
+  std::string name;
+  std::vector<std::string> checks;
+  std::string binding;                // NAMESPACE/NAME, or the name of a ClusterRoleBinding
+  std::string subject;                // user:NAME or group:NAME
+  std::vector<std::string> access{};  // the kinds that were accepted; empty for all
+  std::string reason{};               // printable
+  WallTime until{};
+};
+std::vector<AcceptedFinding> ReadAcceptedFindings(kube::View spec);
 
 // An entry that cannot be read waives nothing, and leaves the rest of the spec usable.
 std::vector<RuleException> ReadExceptions(kube::View spec);

@@ -72,6 +72,7 @@ Result<SovereignRegion> DecodeSovereignRegion(kube::View object) {
   ReadSpec({object["spec"], "spec"}, reader, region);
   region.pause = ReadPause(object["spec"]);
   region.exceptions = ReadExceptions(object["spec"]);
+  region.accepted = ReadAcceptedFindings(object["spec"]);
   region.invalid = std::move(reader).TakeProblem();
   region.status_json = StatusText(object["status"]);
   return region;

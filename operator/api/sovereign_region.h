@@ -38,6 +38,7 @@ struct SovereignRegion {
   bool taint_outside_nodes = false;
   RegionRules rules;                      // for what tenants apply
   std::vector<RuleException> exceptions;  // also those that have ended
+  std::vector<AcceptedFinding> accepted;  // likewise
   // Not empty: the spec cannot be used (unknown enum value, unreadable duration, bad pattern, …): field and fix. Such a
   // region qualifies nothing.
   std::string invalid;

@@ -1,12 +1,68 @@
 // Checks of who can reach tenants' data.
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <iterator>
+#include <map>
 #include <set>
 
 #include "operator/api/support_access.h"
 #include "operator/checks/claims.h"
-#include "operator/checks/facts/standing_access.h"
+#include "operator/checks/facts/access_classes.h"
 
 namespace rempart::checks {
+namespace {
+
+constexpr std::string_view kIsolation = "tenant-isolation", kConsent = "support-consent";
+
+// Earlier releases did not look for these findings. So that an upgrade alone pages nobody, those that were there before
+// become violations only once an admin has reviewed the access.
+AccessFindings KeepNewOrReviewed(const Context& in, AccessFindings findings) {
+  const auto since = in.status.classified_since;
+  if (!in.rules.access.reviewed)
+    std::erase_if(findings, [&](const AccessFinding& one) { return !since || one.grant->binding.created < *since; });
+  return findings;
+}
+
+Verdict AskForReview(const Context& in, const AccessFindings& findings) {
+  return (in.rules.access.reviewed ? Verdict::Unknown : Verdict::NotConfigured)(
+             in.Say("spec.access.reviewed does not explain the access of: {}. Run kubectl rempart access review "
+                    "--propose {}.",
+                    "spec.access.reviewed n'explique pas l'accès de : {}. Lancez kubectl rempart access review "
+                    "--propose {}.",
+                    Examples(TextsOf(findings)), in.status.name))
+      .Found(in.OfTenants(findings));
+}
+
+// Returns "Admin: 2, Controller: 5".
+std::string CountSubjects(const std::vector<ClassifiedAccess>& all) {
+  std::map<AccessClass, std::set<std::string>> subjects;
+  for (const auto& [finding, kind] : all)
+    if (kind < AccessClass::kUnexplained) subjects[kind].insert(AllowListEntry(*finding.subject));
+  std::vector<std::string> counts;
+  counts.reserve(subjects.size());
+  for (const auto& [kind, names] : subjects) counts.push_back(fmt::format("{}: {}", NameOf(kind), names.size()));
+  return Examples(counts, counts.size());
+}
+
+}  // namespace
+
+std::map<std::string, AccessFindings> AcceptableFindings(const RegionView& region) {
+  std::map<std::string, AccessFindings> all;
+  const auto add = [&](std::string_view check, const AccessFindings& findings) {
+    std::ranges::copy(findings, std::back_inserter(all[std::string(check)]));
+  };
+  add(kIsolation, OpenAccess(region));
+  for (const auto& [finding, kind] : ClassifyAccess(region))
+    if (kind >= AccessClass::kUnexplained) add(kIsolation, {finding});
+  add(kConsent, StaffStandingAccess(region));
+  add(kConsent, SupportIssuerAccess(region));
+  if (const auto& identity = region.spec.rules.access.identity) {
+    add("local-identity", ImpersonationOfExcepted(region, *identity));
+    add("local-identity", AccessWithoutIssuer(region, *identity, "User"));
+  }
+  return all;
+}
 
 Verdict AccessReviewed(const Context& in) {
   const Required evidence = in.RequireRbac();
@@ -20,18 +76,26 @@ Verdict AccessReviewed(const Context& in) {
 
 Verdict TenantIsolation(const Context& in) {
   constexpr std::string_view kClause = "9.7.a";
-  if (const auto open = OpenAccess(in.region); !open.empty())
+  if (const auto open = in.Unaccepted(kIsolation, OpenAccess(in.region)); !open.empty())
     return Verdict::Violated(in.Say("RBAC gives tenants access to other tenants' data: {}.",
                                     "RBAC donne à des locataires l'accès aux données des autres : {}.",
-                                    Examples(open)));
+                                    Examples(TextsOf(open))))
+        .Found(in.OfTenants(open));
   // Any pod of a namespace can run as any of its accounts.
-  if (const auto wide = TenantControllerAccess(in.region, false); !wide.empty())
+  if (const auto wide = in.Unaccepted(kIsolation, TenantControllerAccess(in.region, false)); !wide.empty())
     return Verdict::Violated(
         in.Say("A tenant's service account can access other tenants' data. For a controller that serves them all, "
                "label its binding {}=true: {}.",
                "Un compte de service d'un locataire peut accéder aux données des autres. Pour un contrôleur commun à "
                "tous, étiquetez sa liaison {}=true : {}.",
-               access::kSharedControllerLabel, Examples(wide)));
+               access::kSharedControllerLabel, Examples(TextsOf(wide))));
+  const std::vector<ClassifiedAccess> classified = ClassifyAccess(in.region);
+  if (const auto people =
+          KeepNewOrReviewed(in, in.Unaccepted(kIsolation, FindingsOfClass(classified, AccessClass::kTenant)));
+      !people.empty())
+    return Verdict::Violated(in.Say("A tenant's people can access other tenants' data: {}.",
+                                    "Des personnes d'un locataire peuvent accéder aux données des autres : {}.",
+                                    Examples(TextsOf(people))));
   if (const Required rbac = in.RequireRbac(); !rbac) return rbac.error();
   const std::string_view level = api::LevelOf(in.rules.pod_security);
   if (level.empty())
@@ -40,31 +104,49 @@ Verdict TenantIsolation(const Context& in) {
                                    "Les locataires peuvent lancer des pods privilégiés : voir spec.podSecurity."));
   const Required evidence = in.RequireRules(kClause);
   if (!evidence) return evidence.error();
-  Verdict verdict = in.HoldsWhereGoverned(
-      *evidence,
-      in.Say(
-          "Every tenant's pod meets the Pod Security level {}. No RBAC binding gives everybody access to a namespace.",
-          "Chaque pod de locataire respecte le niveau Pod Security {}. Aucune liaison RBAC n'ouvre un espace de "
-          "noms à tous.",
-          level));
+  AccessFindings unexplained;
+  for (const auto& [finding, kind] : classified)
+    if (kind >= AccessClass::kUnexplained) unexplained.push_back(finding);
+  unexplained = in.Unaccepted(kIsolation, std::move(unexplained));
+  if (!unexplained.empty()) {
+    const auto is_of_staff = [standing = StaffStandingAccess(in.region)](const AccessFinding& one) {
+      return std::ranges::count(standing, one.subject, &AccessFinding::subject) > 0;
+    };
+    return AskForReview(in, unexplained).Because(std::ranges::all_of(unexplained, is_of_staff) ? kConsent : "");
+  }
+  Verdict verdict =
+      in.HoldsWhereGoverned(*evidence, in.Say("Every tenant's pod meets the Pod Security level {}. Each subject that "
+                                              "reaches a namespace from outside is explained ({}).",
+                                              "Chaque pod de locataire respecte le niveau Pod Security {}. Chaque "
+                                              "sujet qui atteint un espace de noms de l'extérieur est expliqué ({}).",
+                                              level, CountSubjects(classified)));
   if (const auto wide = TenantControllerAccess(in.region, true); !wide.empty())
     verdict.LeaveOut(in.Say("Service accounts in governed namespaces that can access the others: {}.",
                             "Comptes de service d'espaces gouvernés qui peuvent accéder aux autres : {}.",
-                            Examples(wide)));
-  return verdict;
+                            Examples(TextsOf(wide))));
+  return in.NameAccepted(kIsolation, std::move(verdict));
 }
 
 Verdict SupportConsent(const Context& in) {
   constexpr std::string_view kClause = "9.7.d";
-  if (const auto standing = StaffStandingAccess(in.region); !standing.empty())
+  AccessFindings standing = in.Unaccepted(kConsent, StaffStandingAccess(in.region));
+  const AccessFindings of_issuer = in.Unaccepted(kConsent, SupportIssuerAccess(in.region));
+  std::ranges::copy(KeepNewOrReviewed(in, of_issuer), std::back_inserter(standing));
+  if (!standing.empty()) {
+    const bool is_open =
+        std::ranges::all_of(standing, [](const AccessFinding& one) { return IsEverybody(*one.subject); });
     return Verdict::Violated(in.Say("Support staff have access without consent: {}.",
-                                    "Le support a un accès sans consentement : {}.", Examples(standing)));
+                                    "Le support a un accès sans consentement : {}.", Examples(TextsOf(standing))))
+        .Because(is_open ? kIsolation : "")
+        .Found(in.OfTenants(standing));
+  }
   if (!in.rules.access.support)
     return in.NotConfigured(kClause, in.Say("The region names no support staff: set spec.access.support.",
                                             "La région ne désigne pas de support : renseignez spec.access.support."));
   if (const Required rbac = in.RequireRbac(); !rbac) return rbac.error();
   const Required evidence = in.RequireRules(kClause, {api::kSupportAccesses});
   if (!evidence) return evidence.error();
+  if (!of_issuer.empty()) return AskForReview(in, of_issuer);
   if (std::ranges::count(in.status.not_probed, "RP-707") > 0)
     return Verdict::Unknown(
         in.Say("The self-test could not check that support access needs an approval (RP-707).",
@@ -84,11 +166,14 @@ Verdict SupportConsent(const Context& in) {
                "Une intervention du support depuis un pays hors UE a été approuvée ({}). Cela exige une passerelle "
                "supervisée, que Rempart n'a pas.",
                Examples({abroad.begin(), abroad.end()})));
-  return in.HoldsWhereGoverned(
-      *evidence,
-      in.Say("Support access needs an approval and ends on time. No binding gives the listed staff standing access.",
-             "L'accès du support exige une approbation et prend fin à l'heure. Aucune liaison ne donne d'accès "
-             "permanent au personnel désigné."));
+  return in.NameAccepted(
+      kConsent,
+      in.HoldsWhereGoverned(
+          *evidence,
+          in.Say(
+              "Support access needs an approval and ends on time. No binding gives the listed staff standing access.",
+              "L'accès du support exige une approbation et prend fin à l'heure. Aucune liaison ne donne d'accès "
+              "permanent au personnel désigné.")));
 }
 
 }  // namespace rempart::checks

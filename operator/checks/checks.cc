@@ -7,6 +7,40 @@
 
 namespace rempart::checks {
 
+namespace {
+
+Verdict* FindFailing(Verdicts& verdicts, std::string_view id) {
+  const auto found = std::ranges::find(verdicts, id, [](const CheckVerdict& one) { return one.check->id; });
+  return found != verdicts.end() && found->verdict.needs_attention() ? &found->verdict : nullptr;
+}
+
+// Afterwards each cause is a failing check that has none, so that every failure leads to an alert.
+void ResolveCauses(const Context& in, Verdicts& verdicts) {
+  for (auto& [check, verdict] : verdicts) {
+    if (!verdict.needs_attention() || FindFailing(verdicts, verdict.cause()) == nullptr) verdict.Because("");
+    if (!verdict.needs_attention() || !verdict.cause().empty()) continue;
+    const auto same = std::ranges::find_if(verdicts, [&own = verdict](const CheckVerdict& other) {
+      return other.verdict.result() == own.result() && other.verdict.message() == own.message();
+    });
+    if (same->check != check) verdict.Because(same->check->id);
+  }
+  for (auto& [check, verdict] : verdicts) {
+    for (std::size_t step = 0; step < verdicts.size() && !verdict.cause().empty(); ++step) {
+      const std::string_view next = FindFailing(verdicts, verdict.cause())->cause();
+      if (verdict.cause() == check->id || next == check->id)
+        verdict.Because("");
+      else if (!next.empty())
+        verdict.Because(next);
+      else
+        break;
+    }
+    if (verdict.result() == CheckResult::kUnknown && !verdict.cause().empty())
+      verdict.Append(in.Say("See the check {}.", "Voir le contrôle {}.", verdict.cause()));
+  }
+}
+
+}  // namespace
+
 std::span<const Check> AllChecks() {
   using enum Check::Kind;
   // Ids are label values and JSON values: never rename one. hack/verify requires a test that makes each claim false.
@@ -75,7 +109,14 @@ bool CheckVerdict::IsOutage() const {
 
 Verdicts Evaluate(const Context& in) {
   Verdicts verdicts;
-  for (const Check& check : AllChecks()) verdicts.push_back({&check, check.evaluate(in)});
+  const bool is_observed = in.RequireOperator().has_value();
+  for (const Check& check : AllChecks()) {
+    CheckVerdict& one = verdicts.emplace_back(&check, check.evaluate(in));
+    const auto stored = in.status.checks.find(check.id);
+    if (is_observed && stored != in.status.checks.end() && stored->second.result == NameOf(one.verdict.result()))
+      one.verdict.SetSince(stored->second.since);
+  }
+  ResolveCauses(in, verdicts);
   return verdicts;
 }
 
@@ -85,7 +126,7 @@ void FillFromOperator(const Context& in, Verdicts& verdicts) {
   for (auto& [check, verdict] : verdicts) {
     const auto found = in.status.checks.find(check->id);
     if (!verdict.unreadable() || found == in.status.checks.end()) continue;
-    const auto& [result, message] = found->second;
+    const auto& [result, message, cause, since] = found->second;
     const std::string why = verdict.message();
     const std::string text =
         in.Say("The operator reports: {}", "L'opérateur indique : {}", message.empty() ? result : message);
@@ -95,7 +136,9 @@ void FillFromOperator(const Context& in, Verdicts& verdicts) {
       verdict = Verdict::NotConfigured(text);
     else
       verdict = result == NameOf(CheckResult::kViolated) ? Verdict::Violated(text) : Verdict::Unknown(text);
-    verdict.LeaveOut(why);
+    verdict.LeaveOut(why).SetSince(since);
+    if (const auto root = std::ranges::find(AllChecks(), cause, &Check::id); root != AllChecks().end())
+      verdict.Because(root->id);
   }
 }
 

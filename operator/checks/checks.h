@@ -33,6 +33,7 @@ struct CheckVerdict {
   bool IsOutage() const;
 };
 using Verdicts = std::vector<CheckVerdict>;  // in the table's order
+// Of the checks that fail for one cause, one stands for it, and the others name that one.
 Verdicts Evaluate(const Context& in);
 
 // Replaces the verdicts whose lists could not be read with those of a live operator.

@@ -39,6 +39,8 @@ Verdict StagedUpdates(const Context& in);
 Verdict EnforcedWaves(const Context& in);
 
 // access_checks.cc
+// Returns what an exception can accept, by check. It includes what one already does.
+std::map<std::string, AccessFindings> AcceptableFindings(const RegionView& region);
 Verdict AccessReviewed(const Context& in);
 Verdict TenantIsolation(const Context& in);
 Verdict SupportConsent(const Context& in);

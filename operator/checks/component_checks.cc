@@ -37,6 +37,13 @@ std::string ProblemOf(const Context& in, const api::Heartbeat& heartbeat) {
   return in.Say("its TLS certificate expired at {}", "son certificat TLS a expiré à {}", FormatTime(*expires));
 }
 
+bool IsNeeded(const api::AcceptedFinding& exception, const RegionView& region) {
+  for (const auto& [check, findings] : AcceptableFindings(region))
+    if (std::ranges::any_of(findings, [&](const AccessFinding& one) { return Accepts(exception, one, region); }))
+      return true;
+  return false;
+}
+
 struct Program {
   std::string_view component;
   std::string title;
@@ -133,7 +140,8 @@ Verdict KeyServiceAvailable(const Context& in) {
 std::optional<Verdict> WhyKeysAreStale(const Context& in) {
   const Verdict service = KeyServiceAvailable(in);
   if (service.holds()) return std::nullopt;
-  return service.result() == CheckResult::kViolated ? Verdict::Unknown(service.message()) : service;
+  return (service.result() == CheckResult::kViolated ? Verdict::Unknown(service.message()) : Verdict(service))
+      .Because("key-service");
 }
 
 std::optional<Verdict> WhyRootIsNotLocal(const Context& in) {
@@ -193,6 +201,10 @@ Verdict NothingExpires(const Context& in) {
       expiring.push_back(in.Say("An accepted finding of Release {} expires at {}.",
                                 "Une vulnérabilité acceptée de la Release {} expire à {}.", one->release,
                                 FormatTime(*expires)));
+  for (const api::AcceptedFinding& one : in.region.spec.accepted)
+    if (in.now < one.until && one.until < in.now + kAcceptanceWarning && IsNeeded(one, in.region))
+      expiring.push_back(
+          in.Say("The exception {} ends at {}.", "L'exception {} prend fin le {}.", one.name, FormatTime(one.until)));
   const Required evidence =
       in.RequireLists({api::kProfiles, api::kHeartbeats, api::kNamespaces, api::kAirlocks, api::kReleases});
   std::size_t certificates = 0;

@@ -11,6 +11,7 @@
 #include "operator/checks/claims.h"
 #include "operator/checks/facts/standing_access.h"
 #include "operator/rules/catalog.h"
+#include "src/base/printable.h"
 
 namespace rempart::checks {
 namespace {
@@ -18,6 +19,7 @@ namespace {
 constexpr Duration kMaxFactAge = std::chrono::minutes(15);
 constexpr Duration kHeartbeatSlack = std::chrono::seconds(10);
 constexpr int kMissedIntervals = 3;
+constexpr std::size_t kExceptionsNamed = 10;
 
 // The clauses are those that the rule's denials cite. Returns nothing for a rule that only a newer operator knows.
 std::optional<bool> Cites(const std::string& rule, std::string_view clause) {
@@ -37,6 +39,30 @@ std::optional<bool> Cites(const std::string& rule, std::string_view clause) {
 // A pod that lacks the region's node selector may still run in the region.
 bool IsSelectorRule(const std::string& rule) { return rule == "RP-103" || rule == "RP-104"; }
 
+struct ViolationGroup {
+  std::map<std::string, std::uint64_t> counts;  // by rule
+  std::vector<TenantFinding> findings;
+
+  void Add(const ViolationFacts& one) {
+    counts[one.rule] += one.count;
+    if (one.ns.empty()) return;
+    const std::string example = one.first.empty() ? "" : ": " + one.first;
+    findings.push_back({one.ns, one.rule, fmt::format("{} ({}){}", one.rule, one.count, example)});
+  }
+  bool IsOnlyPlacement() const {
+    return std::ranges::all_of(counts, [](const auto& one) { return one.first.starts_with("RP-1"); });
+  }
+  // Most first.
+  std::string Text() const {
+    std::vector<std::pair<std::string, std::uint64_t>> sorted(counts.begin(), counts.end());
+    std::ranges::stable_sort(sorted, std::greater<>(), [](const auto& one) { return one.second; });
+    std::vector<std::string> texts;
+    texts.reserve(sorted.size());
+    for (const auto& [rule, count] : sorted) texts.push_back(fmt::format("{} ({})", rule, count));
+    return Examples(texts);
+  }
+};
+
 // An older operator or CRD has no heartbeat. In Enforce mode, its self-test serves as one.
 std::optional<WallTime> LastSeen(const RegionStatus& status) {
   const auto tested = ParseTime(status.last_held);
@@ -49,6 +75,8 @@ std::string Examples(const std::vector<std::string>& all, std::size_t most) {
   std::string text = fmt::format("{}", fmt::join(all | std::views::take(most), ", "));
   return all.size() > most ? fmt::format("{}, +{}", text, all.size() - most) : text;
 }
+
+Duration HeartbeatLifetime(Duration interval) { return kMissedIntervals * interval + kHeartbeatSlack; }
 
 bool IsInEu(std::string_view country) {
   static constexpr auto kMembers = std::to_array<std::string_view>(
@@ -81,8 +109,7 @@ std::optional<Evidence> Context::SecretsEvidence() const {
 }
 
 std::optional<WallTime> Context::OperatorSilentSince() const {
-  const Duration limit =
-      status.heartbeat ? kMissedIntervals * status.heartbeat_interval + kHeartbeatSlack : kMaxFactAge;
+  const Duration limit = status.heartbeat ? HeartbeatLifetime(status.heartbeat_interval) : kMaxFactAge;
   const auto seen = LastSeen(status);
   // A time in the future would keep a dead operator green.
   return seen && (*seen < now - limit || *seen > now + limit) ? seen : std::nullopt;
@@ -102,12 +129,14 @@ std::string Context::DescribePause() const {
 Required Context::RequireOperator() const {
   const auto seen = LastSeen(status);
   if (seen && !OperatorSilentSince()) return Evidence(*seen);
-  return std::unexpected(Verdict::Unknown(
-      seen ? Say("The region's status is stale: is the operator running?",
-                 "L'état de la région est périmé : l'opérateur tourne-t-il ?")
-           : Say("The region's status has no heartbeat. Start the operator, or upgrade it and its CRDs.",
-                 "L'état de la région n'a aucun signal de vie. Démarrez l'opérateur, ou mettez-le à jour avec ses "
-                 "CRD.")));
+  return std::unexpected(
+      Verdict::Unknown(
+          seen ? Say("The region's status is stale: is the operator running?",
+                     "L'état de la région est périmé : l'opérateur tourne-t-il ?")
+               : Say("The region's status has no heartbeat. Start the operator, or upgrade it and its CRDs.",
+                     "L'état de la région n'a aucun signal de vie. Démarrez l'opérateur, ou mettez-le à jour avec ses "
+                     "CRD."))
+          .Because("operator"));
 }
 
 Required Context::RequireAudit() const {
@@ -121,28 +150,34 @@ Required Context::RequireAudit() const {
       *audited >= now - kMaxFactAge - kMissedIntervals * status.audit_interval)
     return Evidence(*audited);
   return std::unexpected(Verdict::Unknown(Say("The audit of existing objects is incomplete or outdated.",
-                                              "L'audit des objets existants est incomplet ou périmé.")));
+                                              "L'audit des objets existants est incomplet ou périmé."))
+                             .Because("audit"));
 }
 
 std::optional<Verdict> Context::FindViolations(std::string_view clause) const {
   if (status.audit_outdated || facts.audit_off) return std::nullopt;
-  std::vector<std::string> violated, unknown, unselected;
-  for (const RegionStatus::RuleCount& one : status.by_rule) {
+  ViolationGroup violated, unknown, unselected;
+  for (const ViolationFacts& one : region.violations) {
     const auto cites = Cites(one.rule, clause);
-    if (one.count == 0 || !cites.value_or(true)) continue;
+    if (!Counts(one.ns) || !cites.value_or(true)) continue;
     auto& known = IsSelectorRule(one.rule) && !clause.empty() ? unselected : violated;
-    (cites ? known : unknown).push_back(fmt::format("{} ({})", one.rule, one.count));
+    (cites ? known : unknown).Add(one);
   }
-  if (!violated.empty())
-    return Verdict::RulesViolated(
-        Say("Existing objects violate {}.", "Des objets existants enfreignent {}.", Examples(violated)));
-  if (!unselected.empty())
+  const std::string_view cause = region.status.pods_outside > 0 && violated.IsOnlyPlacement() ? "placement" : "rules";
+  if (!violated.counts.empty())
+    return Verdict::Violated(
+               Say("Existing objects violate {}.", "Des objets existants enfreignent {}.", violated.Text()))
+        .Because(cause)
+        .Found(std::move(violated.findings));
+  if (!unselected.counts.empty())
     return Verdict::Unknown(Say("Some pods lack the region's node selector: {}.",
-                                "Des pods n'ont pas le sélecteur de nœuds de la région : {}.", Examples(unselected)));
-  if (!unknown.empty())
-    return Verdict::Unknown(Say(
-        "Objects violate rules that this plugin does not know: {}. Upgrade it.",
-        "Des objets enfreignent des règles que ce plugin ne connaît pas : {}. Mettez-le à jour.", Examples(unknown)));
+                                "Des pods n'ont pas le sélecteur de nœuds de la région : {}.", unselected.Text()))
+        .Because("rules")
+        .Found(std::move(unselected.findings));
+  if (!unknown.counts.empty())
+    return Verdict::Unknown(
+        Say("Objects violate rules that this plugin does not know: {}. Upgrade it.",
+            "Des objets enfreignent des règles que ce plugin ne connaît pas : {}. Mettez-le à jour.", unknown.Text()));
   return std::nullopt;
 }
 
@@ -152,7 +187,7 @@ Required Context::RequireRules(std::string_view clause, std::initializer_list<ku
   if (status.enforcement != "Enforce")
     return std::unexpected(
         Verdict::NotConfigured(Say("The region denies nothing yet.", "La région ne refuse encore rien.")));
-  if (region.spec.pause) return std::unexpected(Verdict::Unknown(DescribePause()));
+  if (region.spec.pause) return std::unexpected(Verdict::Unknown(DescribePause()).Because("region"));
   WallTime oldest = now;
   for (const Required& one :
        {RequireOperator(), RequireLists({api::kNamespaces}), RequireLists(lists), RequireAudit()}) {
@@ -160,10 +195,12 @@ Required Context::RequireRules(std::string_view clause, std::initializer_list<ku
     oldest = std::min(oldest, one->oldest_);
   }
   if (!RegionReady(*this).holds())
-    return std::unexpected(
-        Verdict::Unknown(Say("The region needs attention.", "La région nécessite une intervention.")));
-  for (const Verdict& one : {PoliciesInPlace(*this), NamespacesGoverned(*this)})
-    if (!one.holds()) return std::unexpected(one.unreadable() ? one : Verdict::Unknown(one.message()));
+    return std::unexpected(Verdict::Unknown(Say("The region needs attention.", "La région nécessite une intervention."))
+                               .Because("region"));
+  for (const auto& [check, one] :
+       {std::pair("admission-policies", PoliciesInPlace(*this)), std::pair("namespaces", NamespacesGoverned(*this))})
+    if (!one.holds())
+      return std::unexpected((one.unreadable() ? Verdict(one) : Verdict::Unknown(one.message())).Because(check));
   if (region.governed.empty())
     return std::unexpected(
         Verdict::NotConfigured(Say("The region governs no namespace.", "La région ne gouverne aucun espace de noms.")));
@@ -178,15 +215,41 @@ std::string Context::DescribeExceptions(std::string_view clause) const {
   for (const api::RuleException& one : api::ActiveExceptions(region.spec.exceptions, now))
     if (Cites(one.rule, clause).value_or(true))
       all.push_back(fmt::format("{} ({}, {})", one.name, one.rule, one.Scope()));
-  constexpr std::size_t kNamed = 10;
-  return all.empty()
-             ? ""
-             : Say("Exceptions waive rules: {}.", "Des exceptions lèvent des règles : {}.", Examples(all, kNamed));
+  return all.empty() ? ""
+                     : Say("Exceptions waive rules: {}.", "Des exceptions lèvent des règles : {}.",
+                           Examples(all, kExceptionsNamed));
 }
 
 Verdict Context::NotConfigured(std::string_view clause, std::string message) const {
   const auto found = FindViolations(clause);
   return found && found->result() == CheckResult::kViolated ? *found : Verdict::NotConfigured(std::move(message));
+}
+
+AccessFindings Context::Unaccepted(std::string_view check, AccessFindings findings) const {
+  std::erase_if(findings, [&](const AccessFinding& finding) {
+    return !Counts(finding.grant->binding.ns) || std::ranges::any_of(region.spec.accepted, [&](const auto& one) {
+      return now < one.until && std::ranges::count(one.checks, check) > 0 && Accepts(one, finding, region);
+    });
+  });
+  return findings;
+}
+
+std::vector<TenantFinding> Context::OfTenants(const AccessFindings& findings) const {
+  std::vector<TenantFinding> of_tenants;
+  for (const AccessFinding& one : findings)
+    if (region.governed.contains(one.grant->binding.ns)) of_tenants.push_back({one.grant->binding.ns, "", one.Text()});
+  return of_tenants;
+}
+
+Verdict Context::NameAccepted(std::string_view check, Verdict verdict) const {
+  std::vector<std::string> all;
+  for (const api::AcceptedFinding& one : region.spec.accepted)
+    if (now < one.until && std::ranges::count(one.checks, check) > 0)
+      all.push_back(Printable(fmt::format("{} ({} in {})", one.name, one.subject, one.binding), 1024));
+  if (!all.empty())
+    verdict.LeaveOut(Say("Exceptions accept findings: {}.", "Des exceptions acceptent des constats : {}.",
+                         Examples(all, kExceptionsNamed)));
+  return verdict;
 }
 
 Verdict Context::HoldsWhereGoverned(const Evidence& evidence, std::string message) const {

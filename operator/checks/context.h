@@ -4,6 +4,7 @@
 #include <expected>
 #include <initializer_list>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 
 #include "operator/api/language.h"
 #include "operator/checks/facts/region_view.h"
+#include "operator/checks/facts/standing_access.h"
 #include "operator/checks/verdict.h"
 
 namespace rempart::checks {
@@ -50,6 +52,17 @@ class Context {
   // Like Verdict::Holds, and names the namespaces where no rule applies.
   Verdict HoldsWhereGoverned(const Evidence& evidence, std::string message) const;
 
+  // Whether findings in this namespace count.
+  bool Counts(const std::string& ns) const { return !ignored.contains(ns); }
+  // Removes the findings that do not count, or that a current exception accepts for `check`.
+  AccessFindings Unaccepted(std::string_view check, AccessFindings findings) const;
+  // Returns the findings whose binding is in a governed namespace.
+  std::vector<TenantFinding> OfTenants(const AccessFindings& findings) const;
+  // Names the current exceptions of `check` in the verdict.
+  Verdict NameAccepted(std::string_view check, Verdict verdict) const;
+
+  // Evaluating a check without the namespaces of its findings gives its verdict for all other tenants.
+  std::set<std::string> ignored;
   const RegionView& region;
   const RegionStatus& status;
   const api::RegionRules& rules;
@@ -64,6 +77,9 @@ class Context {
 
 // Returns "a, b, c, +4".
 std::string Examples(const std::vector<std::string>& all, std::size_t most = 3);
+
+// How long a heartbeat of this interval shows that the operator is running.
+Duration HeartbeatLifetime(Duration interval);
 
 bool IsInEu(std::string_view country);
 

@@ -13,6 +13,8 @@ namespace {
 
 using Identity = api::RegionRules::Identity;
 
+constexpr std::string_view kLocalIdentity = "local-identity";  // its exceptions count for all three checks
+
 // Returns why a login can be avoided, whatever the issuers require.
 std::optional<Verdict> FindWayAroundLogin(const Context& in, const Identity& identity) {
   for (const char* everybody : {"group:system:authenticated", "group:system:serviceaccounts"})
@@ -20,19 +22,24 @@ std::optional<Verdict> FindWayAroundLogin(const Context& in, const Identity& ide
       return Verdict::Violated(in.Say("Remove {} from spec.access.identity.except: it exempts every tenant.",
                                       "Retirez {} de spec.access.identity.except : il exempte tous les locataires.",
                                       everybody));
-  if (const auto people = ImpersonationOfExcepted(in.region, identity); !people.empty())
+  if (const auto people = in.Unaccepted(kLocalIdentity, ImpersonationOfExcepted(in.region, identity)); !people.empty())
+    return Verdict::Violated(in.Say("People can impersonate an exempt service account. Move it to a namespace that "
+                                    "they cannot edit: {}.",
+                                    "Des personnes peuvent usurper l'identité d'un compte de service exempté. "
+                                    "Déplacez-le dans un espace de "
+                                    "noms qu'elles ne peuvent pas modifier : {}.",
+                                    Examples(TextsOf(people))))
+        .Found(in.OfTenants(people));
+  if (const auto users = in.Unaccepted(kLocalIdentity, AccessWithoutIssuer(in.region, identity, "User"));
+      !users.empty())
     return Verdict::Violated(
-        in.Say("People can impersonate an exempt service account. Move it to a namespace that they cannot edit: {}.",
-               "Des personnes peuvent usurper l'identité d'un compte de service exempté. Déplacez-le dans un espace de "
-               "noms qu'elles ne peuvent pas modifier : {}.",
-               Examples(people)));
-  if (const auto users = AccessWithoutIssuer(in.region, identity, "User"); !users.empty())
-    return Verdict::Violated(
-        in.Say("Users from no listed issuer still have read access. List components and break-glass accounts in "
-               "spec.access.identity.except, and remove the other bindings: {}.",
-               "Des utilisateurs sans émetteur désigné ont encore un accès en lecture. Listez les composants et les "
-               "comptes de secours dans spec.access.identity.except, et retirez les autres liaisons : {}.",
-               Examples(users)));
+               in.Say("Users from no listed issuer still have read access. List components and break-glass accounts in "
+                      "spec.access.identity.except, and remove the other bindings: {}.",
+                      "Des utilisateurs sans émetteur désigné ont encore un accès en lecture. Listez les composants et "
+                      "les "
+                      "comptes de secours dans spec.access.identity.except, et retirez les autres liaisons : {}.",
+                      Examples(TextsOf(users))))
+        .Found(in.OfTenants(users));
   return std::nullopt;
 }
 
@@ -45,7 +52,7 @@ std::expected<std::pair<const Identity*, Evidence>, Verdict> RequireLogin(const 
                     ? in.Say("spec.access.identity denies nothing yet.", "spec.access.identity ne refuse encore rien.")
                     : in.Say("The region names no issuers: set spec.access.identity.",
                              "La région ne désigne aucun émetteur : renseignez spec.access.identity.")));
-  if (auto way = FindWayAroundLogin(in, *identity)) return std::unexpected(*std::move(way));
+  if (auto way = FindWayAroundLogin(in, *identity)) return std::unexpected(way->Because(kLocalIdentity));
   if (const Required rbac = in.RequireRbac(); !rbac) return std::unexpected(rbac.error());
   const Required evidence = in.RequireRules(clause);
   if (!evidence) return std::unexpected(evidence.error());
@@ -77,7 +84,7 @@ Verdict HoldsForWrites(const Context& in, const Identity& identity, Evidence evi
   if (!identity.except.empty())
     verdict.LeaveOut(in.Say("These need no login: {}.", "Dispensés de connexion : {}.",
                             Printable(Examples(identity.except, 10), 4096)));
-  return verdict;
+  return in.NameAccepted(kLocalIdentity, std::move(verdict));
 }
 
 }  // namespace
@@ -93,8 +100,8 @@ Verdict LocalIdentity(const Context& in) {
              FormatDuration(identity->max_token_duration)));
   // An issuer's groups need not have its prefix, so these may be harmless.
   if (const auto groups = AccessWithoutIssuer(in.region, *identity, "Group"); !groups.empty())
-    verdict.LeaveOut(
-        in.Say("Groups without an issuer's prefix: {}.", "Groupes sans préfixe d'émetteur : {}.", Examples(groups)));
+    verdict.LeaveOut(in.Say("Groups without an issuer's prefix: {}.", "Groupes sans préfixe d'émetteur : {}.",
+                            Examples(TextsOf(groups))));
   return verdict;
 }
 
@@ -114,16 +121,23 @@ Verdict MultiFactorLogin(const Context& in) {
   }
   if (!unchecked.empty())
     return Verdict::NotConfigured(
-        in.Say("MFA is at most declared for {}: their `require` names no known second factor.",
-               "La MFA est au mieux déclarée pour {} : leur `require` ne nomme aucun second facteur connu.",
+        in.Say("MFA is at most declared for {}: their `require` names no known second factor, and none of `mfaValues`.",
+               "La MFA est au mieux déclarée pour {} : leur `require` ne nomme aucun second facteur connu, ni aucune "
+               "valeur de `mfaValues`.",
                Examples(unchecked)));
-  return HoldsForWrites(
-             in, *identity, evidence,
-             in.Say("Writes and exec need a login for which the issuer states a second factor.",
-                    "Les écritures et exec exigent une connexion dont l'émetteur atteste un second facteur."))
-      .LeaveOut(
-          in.Say("A method such as otp or hwk is assumed to follow a password. Only the value mfa states that.",
-                 "Une méthode comme otp ou hwk est supposée suivre un mot de passe. Seule la valeur mfa l'affirme."));
+  Verdict verdict =
+      HoldsForWrites(in, *identity, evidence,
+                     in.Say("Writes and exec need a login for which the issuer states a second factor.",
+                            "Les écritures et exec exigent une connexion dont l'émetteur atteste un second facteur."))
+          .LeaveOut(in.Say(
+              "A method such as otp or hwk is assumed to follow a password. Only the value mfa states that.",
+              "Une méthode comme otp ou hwk est supposée suivre un mot de passe. Seule la valeur mfa l'affirme."));
+  for (const auto& issuer : identity->issuers)
+    if (!issuer.mfa_values.empty())
+      verdict.LeaveOut(in.Say("The region declares that these values of the issuer {} mean MFA: {}.",
+                              "La région déclare que ces valeurs de l'émetteur {} signifient la MFA : {}.", issuer.name,
+                              api::ValuesText(issuer.mfa_values)));
+  return verdict;
 }
 
 Verdict SeparateIssuers(const Context& in) {

@@ -19,6 +19,14 @@ std::optional<std::string> WhyStoresAreOpen(const Context& in) {
                 "Les coffres de secrets externes ne sont pas restreints : voir spec.keys.");
 }
 
+// `keys`: as NAMESPACE/NAME.
+std::vector<TenantFinding> FindingsOfKeys(const std::vector<std::string>& keys) {
+  std::vector<TenantFinding> findings;
+  findings.reserve(keys.size());
+  for (const std::string& key : keys) findings.push_back({key.substr(0, key.find('/')), "", "TenantKey " + key});
+  return findings;
+}
+
 // Only the TenantKey tells if the key service lost its record, and only the KeyDestruction if the TenantKey is gone.
 std::vector<std::string> RestoredKeys(const Context& in) {
   std::set<std::string> keys;
@@ -26,6 +34,7 @@ std::vector<std::string> RestoredKeys(const Context& in) {
     if (key->restored) keys.insert(key->ns + "/" + key->name);
   for (const DestructionFacts* one : in.region.Own(in.facts.destructions))
     if (one->restored) keys.insert(one->key);
+  std::erase_if(keys, [&](const std::string& key) { return !in.Counts(key.substr(0, key.find('/'))); });
   return {keys.begin(), keys.end()};
 }
 
@@ -35,21 +44,23 @@ Verdict LocalKeys(const Context& in) {
   std::vector<std::string> missing, stopped, waiting;
   std::size_t active = 0;
   for (const KeyFacts* key : in.region.Own(in.facts.keys)) {
-    if (key->missing) missing.push_back(key->ns + "/" + key->name);
     if (key->state == "Active") ++active;
+    if (!in.Counts(key->ns)) continue;
+    if (key->missing) missing.push_back(key->ns + "/" + key->name);
     // A tenant can make a new TenantKey wait, by recreating it. That must not turn the region red.
     if (key->state == "Waiting" || key->reason == "AlgorithmDiffers")
       (key->has_served ? stopped : waiting).push_back(key->ns + "/" + key->name);
   }
   if (!missing.empty())
     return Verdict::Violated(in.Say("Keys are missing from the HSM: {}. Restore a backup.",
-                                    "Des clés manquent dans le HSM : {}. Restaurez une sauvegarde.",
-                                    Examples(missing)));
+                                    "Des clés manquent dans le HSM : {}. Restaurez une sauvegarde.", Examples(missing)))
+        .Found(FindingsOfKeys(missing));
   if (!stopped.empty())
     return Verdict::Violated(
-        in.Say("Keys that were in service are now unusable: {}. See their Ready condition.",
-               "Des clés qui étaient en service sont devenues inutilisables : {}. Voir leur condition Ready.",
-               Examples(stopped)));
+               in.Say("Keys that were in service are now unusable: {}. See their Ready condition.",
+                      "Des clés qui étaient en service sont devenues inutilisables : {}. Voir leur condition Ready.",
+                      Examples(stopped)))
+        .Found(FindingsOfKeys(stopped));
   for (const KeyFacts& key : in.facts.keys)
     if (key.reason == "NoRegion" && key.has_served) waiting.push_back(key.ns + "/" + key.name);
   const std::string unusable =
@@ -101,7 +112,8 @@ Verdict KeyErasure(const Context& in) {
   }
   if (const auto restored = RestoredKeys(in); !restored.empty())
     return Verdict::Violated(in.Say("Destroyed keys are in the HSM again: {}.",
-                                    "Des clés détruites sont de nouveau dans le HSM : {}.", Examples(restored)));
+                                    "Des clés détruites sont de nouveau dans le HSM : {}.", Examples(restored)))
+        .Found(FindingsOfKeys(restored));
   const Required evidence = in.RequireLists({api::kKeyDestructions, api::kTenantKeys});
   if (!evidence) return evidence.error();
   if (destroyed == 0)

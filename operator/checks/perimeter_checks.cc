@@ -8,6 +8,7 @@
 #include "operator/api/names.h"
 #include "operator/checks/claims.h"
 #include "operator/rules/pod_security.h"
+#include "operator/rules/rule.h"
 
 namespace rempart::checks {
 namespace {
@@ -44,19 +45,39 @@ std::vector<std::string> ExemptPodsOutside(const Context& in) {
   return found;
 }
 
+// The report has listed all pods. The operator counts them by namespace, and its status only in all.
+std::optional<Verdict> FindPodsOutside(const Context& in) {
+  std::map<std::string, std::size_t> outside;
+  for (const TenantPods& tenant : in.region.tenants)
+    if (tenant.pods_outside > 0) outside[tenant.ns] = static_cast<std::size_t>(tenant.pods_outside);
+  const bool listed = !outside.empty();
+  if (!listed) outside = in.facts.pods_outside;
+  if (outside.empty() && in.status.pods_outside > 0)
+    outside.emplace(TenantFinding::kSomeNamespace, in.status.pods_outside);
+  std::vector<TenantFinding> findings;
+  std::vector<std::string> namespaces;
+  std::size_t count = 0;
+  const auto describe = [&](std::size_t pods) {
+    return in.Say("Pods that run outside the region: {}.", "Pods qui tournent hors de la région : {}.", pods);
+  };
+  for (const auto& [ns, pods] : outside) {
+    if (!in.Counts(ns)) continue;
+    findings.push_back({ns, "", describe(pods)});
+    namespaces.push_back(ns);
+    count += pods;
+  }
+  if (findings.empty()) return std::nullopt;
+  return Verdict::Violated(listed ? in.Say("Pods that run outside the region: {} of {}, in {}.",
+                                           "Pods qui tournent hors de la région : {} sur {}, dans {}.", count,
+                                           in.region.pods, Examples(namespaces))
+                                  : describe(count))
+      .Because(in.status.held_nodes > 0 || in.status.qualified == 0U ? "region" : "placement")
+      .Found(std::move(findings));
+}
+
 Required RequirePlacement(const Context& in) {
   const RegionView& region = in.region;
-  if (region.pods_outside > 0) {
-    std::vector<std::string> namespaces;
-    for (const TenantPods& tenant : region.tenants)
-      if (tenant.pods_outside > 0) namespaces.push_back(tenant.ns);
-    return std::unexpected(Verdict::Violated(in.Say("Pods that run outside the region: {} of {}, in {}.",
-                                                    "Pods qui tournent hors de la région : {} sur {}, dans {}.",
-                                                    region.pods_outside, region.pods, Examples(namespaces))));
-  }
-  if (in.status.pods_outside > 0)
-    return std::unexpected(Verdict::Violated(in.Say(
-        "Pods that run outside the region: {}.", "Pods qui tournent hors de la région : {}.", in.status.pods_outside)));
+  if (auto outside = FindPodsOutside(in)) return std::unexpected(*std::move(outside));
   Required evidence = in.RequireRules("19.2.b", {api::kNodes, api::kPods});
   if (!evidence || region.pods_on_unknown_nodes == 0) return evidence;
   return std::unexpected(Verdict::Unknown(in.Say(
@@ -80,6 +101,9 @@ Verdict PlacementHolds(const Context& in, const Evidence& evidence, const std::s
   if (const auto outside = ExemptPodsOutside(in); !outside.empty())
     verdict.LeaveOut(in.Say("Exempt pods that run outside: {}.", "Pods exemptés qui tournent hors de la région : {}.",
                             fmt::join(outside, ", ")));
+  if (std::ranges::count(in.status.not_probed, "RP-101") > 0)
+    verdict.LeaveOut(in.Say("The self-test could not check that RP-101 denies: see the condition SelfTested.",
+                            "L'autotest n'a pas pu vérifier que RP-101 refuse : voir la condition SelfTested."));
   if (!attested)
     verdict.LeaveOut(
         in.Say("Nodes need no attestation, so their location may be based on labels alone.",
@@ -90,6 +114,14 @@ Verdict PlacementHolds(const Context& in, const Evidence& evidence, const std::s
 // Two /1 ranges cover everything too, and 2000::/3 has all public IPv6 addresses.
 bool CoversTheInternet(std::string_view cidr) {
   return cidr.ends_with("/0") || cidr.ends_with("/1") || cidr.ends_with("/2") || cidr.ends_with("/3");
+}
+
+// The other policies come and go with releases, nodes and regions. The operator writes each apart from its binding.
+bool ChangesOnlyWithTheSpec(const Context& in, const std::string& policy) {
+  for (int gate = 0; gate < rules::kGates; ++gate)
+    if (policy == api::GateObjectName(in.status.name, rules::RequestsOf(static_cast<rules::Gate>(gate)).name))
+      return true;
+  return false;
 }
 
 // See rules::Kind::audited.
@@ -113,7 +145,11 @@ Verdict RegionReady(const Context& in) {
                                    "L'opérateur n'a pas réconcilié la spec actuelle."));
   const std::string text = fmt::format("{}: {}.", ready->reason, ready->message);
   if (in.status.IsReady()) return Verdict::Holds(*evidence, text);
-  return ready->reason == "GateNotProven" ? Verdict::Unknown(text) : Verdict::Violated(text);
+  if (ready->reason == "GateNotProven" || ready->reason == "NotProven")
+    return Verdict::Unknown(text).Because("admission-policies");
+  if (in.status.self_tested && in.status.self_tested->reason == ready->reason)
+    return Verdict::Violated(text).Because("admission-policies");
+  return Verdict::Violated(text).Because(ready->reason == "PodsOutside" ? "placement" : "");
 }
 
 Verdict NamespacesGoverned(const Context& in) {
@@ -131,8 +167,10 @@ Verdict NamespacesGoverned(const Context& in) {
 
 Verdict PoliciesInPlace(const Context& in) {
   const auto& tested = in.status.self_tested;
-  if (tested && tested->status == "False") return Verdict::Violated(tested->message + ".");
-  if (in.region.spec.pause) return Verdict::Unknown(in.DescribePause());
+  // Probes that no policy evaluated are no evidence against the policies.
+  if (tested && tested->status == "False")
+    return (tested->reason == "NotProven" ? Verdict::Unknown : Verdict::Violated)(tested->message + ".");
+  if (in.region.spec.pause) return Verdict::Unknown(in.DescribePause()).Because("region");
   const Required evidence = in.RequireLists({api::kAdmissionPolicies, api::kAdmissionPolicyBindings});
   if (!evidence) return evidence.error();
   for (const auto& [policy, until] : in.facts.exceptions_until)
@@ -142,14 +180,18 @@ Verdict PoliciesInPlace(const Context& in) {
           "Une exception a pris fin le {}, mais la politique {} lève encore sa règle. Seul l'opérateur la retire.",
           FormatTime(until), policy));
   if (!in.status.current || !tested || tested->reason == "Pending")
-    return Verdict::Unknown(in.Say("The self-test has not run yet.", "L'autotest n'a pas encore eu lieu."));
+    return Verdict::Unknown(in.Say("The self-test has not run yet.", "L'autotest n'a pas encore eu lieu."))
+        .Because(in.status.current && in.status.ready && in.status.ready->reason == "GateNotProven" ? "" : "region");
   const auto is_ours = [&](const std::string& name) { return api::RegionOfGateObject(name) == in.status.name; };
   std::vector<std::string> unpaired;
   std::ranges::set_symmetric_difference(in.facts.policies, in.facts.policy_bindings, std::back_inserter(unpaired));
   std::erase_if(unpaired, [&](const std::string& name) { return !is_ours(name); });
+  const auto is_lasting = [&](const std::string& name) { return ChangesOnlyWithTheSpec(in, name); };
+  const bool may_be_written = in.RequireOperator() && std::ranges::none_of(unpaired, is_lasting);
   if (!unpaired.empty())
-    return Verdict::Violated(in.Say("An admission policy or its binding is missing: {}.",
-                                    "Il manque une politique d'admission ou sa liaison : {}.", Examples(unpaired)));
+    return (may_be_written ? Verdict::Unknown : Verdict::Violated)(
+        in.Say("An admission policy or its binding is missing: {}.",
+               "Il manque une politique d'admission ou sa liaison : {}.", Examples(unpaired)));
   const auto count = std::ranges::count_if(in.facts.policies, is_ours);
   if (count == 0)
     return Verdict::Violated(
@@ -201,22 +243,28 @@ Verdict OwnPodsInRegion(const Context& in) {
         in.Say("Rempart has no pod in {}. The location of programs outside the cluster cannot be seen.",
                "Rempart n'a aucun pod dans {}. L'emplacement des programmes hors du cluster n'est pas visible.",
                in.region.operator_namespace));
-  std::vector<std::string> outside, elsewhere;
+  std::vector<std::string> outside, elsewhere, unplaced;
   for (const auto& [pod, name] : in.facts.own_pods) {
     const auto node = std::ranges::find(in.facts.nodes, name, &NodeFacts::name);
-    const std::string region = node == in.facts.nodes.end() ? "" : node->region;
-    if (region != in.status.name)
-      (region.empty() ? outside : elsewhere)
-          .push_back(fmt::format("{}/{} ({})", in.region.operator_namespace, pod, name));
+    const std::string entry = fmt::format("{}/{} ({})", in.region.operator_namespace, pod, name);
+    if (node == in.facts.nodes.end() || in.region.IsUnlabelledYet(*node))
+      unplaced.push_back(entry);
+    else if (node->region != in.status.name)
+      (node->region.empty() ? outside : elsewhere).push_back(entry);
   }
   // Until the operator has evaluated the nodes, none has a region's label.
   if (!outside.empty() && in.status.qualified)
     return Verdict::Violated(in.Say("Pods of Rempart run outside the region: {}.",
                                     "Des pods de Rempart tournent hors de la région : {}.",
-                                    Examples(outside, kMaxNamed)));
+                                    Examples(outside, kMaxNamed)))
+        .Because(in.status.held_nodes > 0 ? "region" : "");
   // Nodes keep their labels while the operator is down or the region is stalled.
   if (!RegionReady(in).holds())
-    return Verdict::Unknown(in.Say("The region needs attention.", "La région nécessite une intervention."));
+    return Verdict::Unknown(in.Say("The region needs attention.", "La région nécessite une intervention."))
+        .Because("region");
+  if (!unplaced.empty())
+    return Verdict::Unknown(in.Say("The node of these pods was just added or removed: {}.",
+                                   "Le nœud de ces pods vient d'être ajouté ou retiré : {}.", Examples(unplaced)));
   Verdict verdict =
       Verdict::Holds(*evidence, in.Say("Pods of Rempart on qualified nodes: {}.",
                                        "Pods de Rempart sur des nœuds qualifiés : {}.", in.facts.own_pods.size()));
@@ -263,13 +311,17 @@ Verdict EgressRestricted(const Context& in) {
                         "Les pods avec hostNetwork contournent les politiques réseau : voir spec.podSecurity."));
   const Required evidence = in.RequireRules(kClause);
   if (!evidence) return evidence.error();
-  if (std::ranges::any_of(in.status.by_rule,
-                          [](const auto& one) { return one.rule == rules::kPodSecurityRule && one.count > 0; }))
+  std::vector<TenantFinding> insecure;
+  for (const ViolationFacts& one : in.region.violations)
+    if (one.rule == rules::kPodSecurityRule && in.Counts(one.ns)) insecure.push_back({one.ns, one.rule, one.first});
+  if (!insecure.empty())
     return Verdict::Unknown(
-        in.Say("Existing pods violate Pod Security ({}), so they may bypass network policies with hostNetwork.",
-               "Des pods existants enfreignent Pod Security ({}) : avec hostNetwork, ils contourneraient les "
-               "politiques réseau.",
-               rules::kPodSecurityRule));
+               in.Say("Existing pods violate Pod Security ({}), so they may bypass network policies with hostNetwork.",
+                      "Des pods existants enfreignent Pod Security ({}) : avec hostNetwork, ils contourneraient les "
+                      "politiques réseau.",
+                      rules::kPodSecurityRule))
+        .Because("rules")
+        .Found(std::move(insecure));
   return in
       .HoldsWhereGoverned(*evidence, in.Say("Network policies deny egress by default, and none allows more than "
                                             "the region declares. Declared ranges: {}.",

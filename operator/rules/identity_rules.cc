@@ -30,8 +30,14 @@ Bool IsCreationOf(std::string_view resource, std::string_view subresource = "") 
 
 // A certificate can bear any name, so a prefix alone proves nothing. It can bear neither extras nor a token's ID.
 Bool LoggedInWith(const Issuer& issuer) {
+  const Bool names_issuer = !IsEmpty(ExtraOfUser(api::kIssuerExtra));  // its value is compared below
   Bool holds = UserHasPrefix(issuer.username_prefix);
-  if (issuer.require.empty()) holds = holds && HasTokenId();
+  if (issuer.proof == Issuer::Proof::kTokenId)
+    holds = holds && HasTokenId();
+  else if (issuer.proof == Issuer::Proof::kIssuerClaim)
+    holds = holds && names_issuer;
+  else if (issuer.require.empty())
+    holds = holds && (issuer.url.empty() ? HasTokenId() : HasTokenId() || names_issuer);
   for (const auto& required : issuer.require)
     holds = holds && Any(ExtraOfUser(required.first),
                          [&](const Item& value) { return In(value.AsText(), Literal(required.second)); });

@@ -54,6 +54,27 @@ Policy NamespaceLoginPolicyOf(const Rule& rule, const api::SovereignRegion& regi
   return PolicyOf(requests, {&rule}, region, context);
 }
 
+// Answers `identity check` for people who cannot read the region. It only warns, and only about one ConfigMap's name.
+Policy LoginCheckPolicyOf(const Rule& rule, const api::SovereignRegion& region, const PolicyContext& context) {
+  const GateRequests requests{.name = "identitycheck",
+                              .operations = {"CREATE"},
+                              .scope = GateRequests::Scope::kNamespaces,
+                              .free = Truth(false),
+                              .resources = {{"", "v1", {"configmaps"}}},
+                              .mode = GateRequests::Mode::kOfIdentity};
+  Policy policy = PolicyOf(requests, {&rule}, region, context);
+  Json& spec = policy.policy["spec"];
+  spec["matchConstraints"]["resourceRules"][0]["resourceNames"] = Json::array({api::kLoginCheckName});
+  // As a match condition, the rule would keep the answer from good logins.
+  if (const auto broken = spec.find("matchConditions"); broken != spec.end()) {
+    spec["validations"][0]["expression"] = "!(" + MemberText(broken->front(), "expression") + ")";
+    spec.erase(broken);
+  }
+  spec["validations"].push_back({{"expression", "false"}, {"message", api::kLoginCheckAnswer}});
+  policy.binding["spec"]["validationActions"] = Json::array({"Warn"});
+  return policy;
+}
+
 }  // namespace
 
 PolicyContext PolicyContext::Of(const std::string& operator_user) {
@@ -102,8 +123,10 @@ std::vector<Policy> PoliciesOf(std::vector<Rule> rules, const api::SovereignRegi
     policies.push_back(gate == Gate::kVolumes ? VolumePolicyOf(all, region, context)
                                               : PolicyOf(RequestsOf(gate), all, region, context));
     if (context.merges) ExcludeMergedRequests(gate, rules, region, policies.back());
-    if (const auto login = std::ranges::find(here, std::string_view(kLoginRule), &Rule::id); login != here.end())
+    if (const auto login = std::ranges::find(here, std::string_view(kLoginRule), &Rule::id); login != here.end()) {
       policies.push_back(NamespaceLoginPolicyOf(**login, region, context));
+      policies.push_back(LoginCheckPolicyOf(**login, region, context));
+    }
     if (const auto expiry = std::ranges::find(here, std::string_view(kTokenExpiryRule), &Rule::id);
         expiry != here.end())
       policies.push_back(TokenExpiryPolicyOf(**expiry, region, context));

@@ -41,6 +41,7 @@ class Api {
     std::string doing;             // for error messages: "apply deployments acme/web"
     bool obey_retry_after = true;  // false: a 429 or 503 is given back at once (an eviction that a budget holds)
     std::chrono::milliseconds timeout{30'000};  // for each exchange with the server
+    std::string accept = "application/json";
   };
   virtual Result<Reply> Do(const Call& call, std::stop_token stop) = 0;
   // A watch, or any long answer: pieces of the body go to `sink` (see http::Client::Stream). `idle` is the longest

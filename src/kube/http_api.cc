@@ -209,6 +209,7 @@ Result<Reply> HttpApi::Do(const Call& call, std::stop_token stop) {
     if (!login) return Fail(Error(login.error()).While(call.doing));
     http::Request request = MakeRequest(call.method, call.target, *login);
     request.timeout = call.timeout;
+    request.headers.front().second = call.accept;
     if (!call.body.empty()) {
       request.headers.emplace_back("Content-Type", call.content_type);
       request.body = call.body;

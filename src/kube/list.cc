@@ -26,6 +26,7 @@ Status ForEachListed(Api& api, const Resource& resource, const ListCall& list, c
                  .doing = "list " + std::string(resource.plural) + (list.purpose.empty() ? "" : " " + list.purpose),
                  .obey_retry_after = list.obey_retry_after,
                  .timeout = list.timeout};
+  if (list.metadata_only) call.accept = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
   Document document(kMaxPage);  // kept only for this list: its buffers are large
   std::string next;
   for (int limit = list.page_size;;) {

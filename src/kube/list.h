@@ -20,6 +20,7 @@ struct ListCall {
   bool obey_retry_after = true;
   std::chrono::milliseconds timeout{30'000};  // for each page
   std::string ns;                             // "" for all namespaces
+  bool metadata_only = false;                 // so that the contents of Secrets are never sent
 };
 
 // Calls `each` with every object; the view is valid only during the call. A page that is too large or unreadable is

@@ -90,12 +90,18 @@ alerts:
     fires:
     - operator-0 rempart_check{region="france",check="region",result="Violated"}: 1x90
     - operator-0 rempart_check{region="france",check="rules",result="Violated"}: 1x6 0 1x6 0 1x6 0 1x60
+    - operator-0 rempart_check{region="france",check="namespaces",result="Violated"}: 1x90 # one cause
+      operator-0 rempart_check{region="france",check="rules",result="Unknown"}: 1x90
+      operator-0 rempart_check_cause{region="france",check="rules",cause="namespaces"}: 1x90
     quiet:
     - operator-0 rempart_check{region="france",check="region",result="Violated"}: 1x5 0x80
       operator-0 rempart_check{region="france",check="egress",result="NotConfigured"}: 1x90
   RempartCheckUnknown:
     fires:
     - operator-0 rempart_check{region="france",check="audit",result="Unknown"}: 1x90
+    - operator-0 rempart_check{region="france",check="admission-policies",result="Unknown"}: 1x90 # an inconclusive self-test
+      operator-0 rempart_gate_probe_failed{region="france",rule="RP-101"}: 1x90
+      operator-0 rempart_gate_self_test_held_timestamp_seconds{region="france"}: 0+0x90
     quiet:
     - operator-0 rempart_check{region="france",check="audit",result="Unknown"}: 1x10 0x80
   RempartChecksNotReported:
@@ -109,9 +115,20 @@ alerts:
     - operator-0 rempart_checks_timestamp_seconds{region="france"}: 60x90
     quiet:
     - operator-0 rempart_checks_timestamp_seconds{region="france"}: 0+60x90
+  RempartHistoryNotStored:
+    minutes: 40
+    fires:
+    - operator-0 rempart_history_timestamp_seconds{region="france"}: 60x90
+    quiet:
+    - operator-0 rempart_history_timestamp_seconds{region="france"}: -600+60x90
   RempartPodsOutside:
     fires:
     - operator-0 rempart_region_pods_outside{region="france"}: 2x90
+    - operator-0 rempart_region_pods_outside{region="france"}: 2x90 # it stands in for the others
+      operator-0 rempart_check{region="france",check="placement",result="Violated"}: 1x90
+      operator-0 rempart_check{region="france",check="rules",result="Violated"}: 1x90
+      operator-0 rempart_check_cause{region="france",check="rules",cause="placement"}: 1x90
+      operator-0 rempart_violations{region="france",rule="RP-101"}: 2x90
     quiet:
     - operator-0 rempart_region_pods_outside{region="france"}: 2x11 0x80
   RempartOperatorDown:
@@ -254,7 +271,7 @@ alerts:
     - operator-0 rempart_violations{region="france",rule="RP-101"}: 2x30 stale # a change of leader
       operator-1 rempart_violations{region="france",rule="RP-101"}: _x33 2x70
     quiet:
-    - operator-0 rempart_violations{region="france",rule="RP-101"}: 2x50 stale
+    - operator-0 rempart_violations{region="france",rule="RP-101"}: 2x8 stale
   RempartAuditStale:
     minutes: 50
     fires:
@@ -359,7 +376,8 @@ alerts:
     fires: [{keys-0 rempart_ledger_archive_lag_seconds: 3600+60x90}]
     quiet: [{keys-0 rempart_ledger_archive_lag_seconds: 86400x3 0x70}]
   RempartReceiverDown:
-    fires: [{receiver-0 up: 0+0x90}]
+    fires: [{receiver-0 up: 0+0x90, 'operator-0 rempart_check{region="france",check="receiver",result="Violated"}': 1x90},
+            {receiver-0 up: 0+0x90}]
     quiet: [{receiver-0 up: 0x5 1x70}]
   RempartEvaluatorDown:
     fires: [{evaluator-0 up: null}]

@@ -5,6 +5,8 @@
 # Gauges are aggregated over replicas, so that a restart or a new leader does not start another alert.
 # increase() misses what a process counts before its first scrape, so alerts on single events also read a new process's counter.
 # No alert has the severity `info`: kube-prometheus inhibits those by default.
+# One cause fires one alert. An alert with `check` gets that label, and stands in for the two general alerts on that check
+# while it is pending or firing. If it is disabled, they fire instead.
 operator:
 - alert: RempartOperatorDown
   # All releases in a namespace share the Lease.
@@ -31,13 +33,21 @@ operator:
 checks:
 - alert: RempartCheckViolated
   # The window bridges a change of leader, and the new audit after a change of namespaces. Either would restart `for`.
-  expr: max by (region, check) (max_over_time(rempart_check{<operator>, result="Violated"}[3m])) == 1
+  expr: >-
+    max by (region, check) (max_over_time(rempart_check{<operator>, result="Violated"}[3m])) == 1
+    unless on (region, check) max_over_time(rempart_check_cause{<operator>}[3m])
+    unless on (region, check) ALERTS{<alerts>, alertname!~"RempartCheck.*"}
+    unless on (check) ALERTS{<alerts>, region=""}
   for: 10m
   severity: warning
   summary: A compliance check is violated.
   description: The check {{ $labels.check }} is violated in region {{ $labels.region }}. Run kubectl rempart status.
 - alert: RempartCheckUnknown
-  expr: max by (region, check) (rempart_check{<operator>, result="Unknown"}) == 1
+  expr: >-
+    max by (region, check) (rempart_check{<operator>, result="Unknown"}) == 1
+    unless on (region, check) rempart_check_cause{<operator>}
+    unless on (region, check) ALERTS{<alerts>, alertname!~"RempartCheck.*"}
+    unless on (check) ALERTS{<alerts>, region=""}
   for: 15m
   severity: warning
   summary: The result of a compliance check is unknown.
@@ -46,16 +56,25 @@ checks:
   expr: >-
     count by (region) (max by (region, check) (max_over_time(rempart_check{<operator>, result="Holds"}[1h]))
     unless max by (region, check) (rempart_check{<operator>, result="Holds"}))
+    unless on () ALERTS{<alerts>, alertname="RempartOperatorDown"}
   for: 10m
   severity: warning
   summary: Compliance checks are no longer reported.
-  description: "{{ $value }} checks of region {{ $labels.region }} have disappeared. The region was deleted, or the operator is down."
+  description: "{{ $value }} checks of region {{ $labels.region }} have disappeared. The region was deleted, or its reconciles fail."
 - alert: RempartChecksStale
   expr: time() - max by (region) (rempart_checks_timestamp_seconds{<operator>}) > 600
   for: 5m
   severity: warning
   summary: Compliance checks are not running.
   description: The operator still exports the results of region {{ $labels.region }}, but they are over 10 minutes old.
+- alert: RempartHistoryNotStored
+  expr: >-
+    time() - max by (region) (rempart_history_timestamp_seconds{<operator>}) > 1200
+    unless time() - max by (region) (rempart_checks_timestamp_seconds{<operator>}) > 600
+  for: 15m
+  severity: warning
+  summary: The history of the compliance checks cannot be written.
+  description: Reports will show this time as not observed in region {{ $labels.region }}. The operator's log has the error.
 
 nodes:
 - alert: RempartNoRegion
@@ -65,12 +84,14 @@ nodes:
   summary: The operator reports no SovereignRegion.
   description: There is no region, or the operator cannot load its caches. The alerts on nodes, admission and violations have no data.
 - alert: RempartLossHeld
+  check: region
   expr: max by (region) (rempart_region_held_nodes{<operator>}) > 0
   for: 1m
   severity: critical
   summary: Many nodes stopped qualifying at once, and evictions wait for an admin.
   description: "{{ $value }} nodes of region {{ $labels.region }} no longer qualify. Their pods still run, but cannot use keys or be replaced."
 - alert: RempartNoQualifiedNodes
+  check: region
   expr: >-
     max by (region) (rempart_region_nodes{<operator>, state="qualified"}) == 0
     unless max by (region) (rempart_region_namespaces{<operator>} + rempart_region_workloads{<operator>}) == 0
@@ -89,10 +110,12 @@ nodes:
   summary: Pods were evicted from a node outside their region.
   description: A node lost its qualification, or pods ran outside, in the last 30 minutes.
 - alert: RempartPodsOutside
+  check: placement
   expr: >-
     max by (region) (rempart_region_pods_outside{<operator>}) > 0
     and max by (region) (rempart_region_enforcing{<operator>}) == 1
     unless max by (region) (rempart_region_held_nodes{<operator>}) > 0
+    unless on (region) ALERTS{<alerts>, alertname="RempartNoQualifiedNodes"}
   for: 15m
   severity: critical
   summary: Pods run outside a region that is in Enforce mode.
@@ -105,6 +128,7 @@ nodes:
   summary: Pods keep running outside their region.
   description: A PodDisruptionBudget or an error blocks their eviction.
 - alert: RempartAttestationExpiring
+  check: expiry
   expr: count(max by (node) (rempart_attestation_expiry_timestamp_seconds{<operator>}) - time() < 3 * 86400)
   for: 15m
   severity: warning
@@ -113,12 +137,14 @@ nodes:
 
 admission:
 - alert: RempartRegionPaused
+  check: region
   expr: max by (region) (rempart_region_pause_end_timestamp_seconds{<operator>}) - time() > 900
   for: 1m
   severity: warning
   summary: A region is paused.
   description: Nothing is evicted or rolled out in region {{ $labels.region }}, and most rules only warn.
 - alert: RempartPauseEnding
+  check: region
   expr: (max by (region) (rempart_region_pause_end_timestamp_seconds{<operator>}) > 0) - time() <= 900
   for: 1m
   severity: warning
@@ -145,12 +171,17 @@ admission:
   summary: A region is in Warn or Audit mode.
   description: Pods that violate the rules of region {{ $labels.region }} are admitted. If this is planned, silence or disable this alert.
 - alert: RempartSelfTestFailing
-  expr: max by (region) (rempart_gate_probe_failed{<operator>}) > 0
+  check: admission-policies
+  # An inconclusive self-test leaves its check unknown, which is only a warning.
+  expr: >-
+    max by (region) (rempart_gate_probe_failed{<operator>}) > 0
+    unless max by (region) (rempart_check{<operator>, check="admission-policies", result="Unknown"}) == 1
   for: 5m
   severity: critical
   summary: The admission self-test is failing.
-  description: The admission policies of region {{ $labels.region }} admit or deny the wrong requests, or cannot be tested.
+  description: The admission policies of region {{ $labels.region }} admit or deny the wrong requests.
 - alert: RempartSelfTestStale
+  check: admission-policies
   expr: >-
     max by (region) (rempart_region_enforcing{<operator>}) == 1
     and max by (region) (rempart_region_namespaces{<operator>}) > 0
@@ -187,12 +218,17 @@ admission:
 
 violations:
 - alert: RempartViolations
-  expr: sum by (region) (max by (region, rule) (max_over_time(rempart_violations{<operator>}[5m]))) > 0
-  for: 1h
+  check: rules
+  # Pods outside the region have their own alert.
+  expr: >-
+    sum by (region) (max by (region, rule) (max_over_time(rempart_violations{<operator>}[5m]))) > 0
+    unless on (region) max_over_time(rempart_check_cause{<operator>, check="rules"}[5m])
+  for: 15m
   severity: warning
   summary: Existing objects violate a region's rules.
   description: Region {{ $labels.region }} has {{ $value }} violations.
 - alert: RempartAuditStale
+  check: audit
   expr: >-
     max by (region) (rempart_region_nodes{<operator>})
     unless time() - max by (region) (rempart_audit_timestamp_seconds{<operator>}) < <auditMaxAge>
@@ -203,6 +239,7 @@ violations:
 
 keys:
 - alert: RempartKeyServiceDown
+  check: key-service
   expr: absent(up{<keys>} == 1)
   for: 5m
   severity: critical
@@ -215,6 +252,7 @@ keys:
   summary: A replica of the key service is down.
   description: Only {{ $value }} of <keysReplicas> replicas can be scraped.
 - alert: RempartKeyServiceNotReady
+  check: key-service
   expr: max by (pod) (rempart_keys_ready{<keys>}) == 0
   for: 5m
   severity: critical
@@ -229,6 +267,7 @@ keys:
   summary: Key requests are failing.
   description: The HSM, the ledger or the API server is unavailable to {{ $labels.pod }}.
 - alert: RempartKeysMissing
+  check: local-keys
   expr: max(rempart_keys_missing{<keys>}) > 0
   for: 5m
   severity: critical
@@ -242,6 +281,7 @@ keys:
   summary: Keys have no backup.
   description: "{{ $value }} key versions exist only on the key service's volume."
 - alert: RempartKeyServiceAtRisk
+  check: key-service-risks
   expr: max by (pod, cause) (rempart_keys_at_risk{<keys>}) == 1
   for: 15m
   severity: warning
@@ -345,12 +385,14 @@ ledger:
 
 releases:
 - alert: RempartReceiverDown
+  check: receiver
   expr: absent(up{<receiver>} == 1)
   for: 15m
   severity: warning
   summary: The airlock's receiver is down.
   description: No new release is received, including security fixes.
 - alert: RempartEvaluatorDown
+  check: evaluator
   expr: absent(up{<evaluator>} == 1)
   for: 15m
   severity: warning

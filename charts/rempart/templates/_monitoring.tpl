@@ -32,6 +32,7 @@
 {{- $components := concat (list "operator") (include "rempart.airlockRoles" . | splitList " " | compact) -}}
 {{- if $keys.enabled }}{{ $components = append $components "keys" }}{{ end -}}
 {{- $all := dict "lease" (printf "namespace=%q, name=%q" $namespace (include "rempart.lease" .)) -}}
+{{- $_ := set $all "alerts" (printf "namespace=%q, helm_release=%q" $namespace .Release.Name) -}}
 {{- $jobs := list -}}
 {{- range $components -}}
 {{- $job := include "rempart.metricsService" (list $ .) -}}

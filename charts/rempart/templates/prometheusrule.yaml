@@ -18,6 +18,7 @@
 {{- if not (or (has .alert $disabled) (regexMatch "<[A-Za-z]+>" $expr)) }}
 {{- /* Aggregation drops the namespace, by which Alertmanager routes and tells installations apart. */}}
 {{- $labels := merge (dict "severity" .severity "namespace" $.Release.Namespace "helm_release" $.Release.Name) ($values.alertLabels | default dict) }}
+{{- with .check }}{{ $_ := set $labels "check" . }}{{ end }}
 {{- $annotations := dict "summary" .summary "description" $description "runbook_url" (printf "%s/troubleshooting.md#%s" $docs (lower .alert)) }}
 {{- $rules = append $rules (dict "alert" .alert "expr" $expr "for" .for "labels" $labels "annotations" $annotations) }}
 {{- end }}

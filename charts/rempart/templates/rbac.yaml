@@ -284,6 +284,14 @@ rules:
   resources: [leases]
   resourceNames: [{{ include "rempart.lease" . }}]
   verbs: [get, update]
+# The history of the checks. Older entries are in immutable ConfigMaps, which the operator cannot change or delete.
+- apiGroups: [""]
+  resources: [configmaps]
+  verbs: [list, create]
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [rempart-history]
+  verbs: [update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -105,6 +105,7 @@ void AccessRecord::Record(AuditEvent event, WallTime until) {
   Entry entry{.action = ActionOf(event), .outcome = OutcomeOf(event), .verdict = coverage_.Evaluate(event, until)};
   entry.event = std::move(event);
   if (IsSummarized(entry.event, entry.verdict)) return Summarize(entry);
+  entry.mfa = ShowsMfa(entry.event, options_.identity ? &*options_.identity : nullptr);
   entry.unlisted_login = options_.identity && IsUnlistedLogin(entry.event, *options_.identity);
   Redact(entry);
   if (entry.unlisted_login && entry.outcome != Outcome::kDenied) ++summary_.unlisted_logins;

@@ -35,6 +35,7 @@ struct Entry {
   Outcome outcome = Outcome::kUnknown;
   Verdict verdict;
   bool unlisted_login = false;
+  bool mfa = false;
 };
 
 struct RecordSummary {

@@ -19,6 +19,9 @@ bool AnyMethod(const Login& login, const std::function<bool(std::string_view)>& 
 bool MeetsRequirements(const AuditEvent& event, const api::RegionRules::Issuer& issuer) {
   const Login& login = event.login;
   if (!issuer.url.empty() && !login.issuer.empty() && login.issuer != issuer.url) return false;
+  using Proof = api::RegionRules::Issuer::Proof;
+  if (issuer.proof == Proof::kTokenId && !event.credential_id.starts_with(api::kTokenCredential)) return false;
+  if (issuer.proof == Proof::kIssuerClaim && login.issuer.empty()) return false;
   if (issuer.require.empty()) return CredentialKind(event) == "token";
   const auto is_met = [&](const auto& required) {
     const auto is_listed = [&](std::string_view value) { return std::ranges::count(required.second, value) > 0; };
@@ -35,7 +38,14 @@ std::string_view CredentialKind(const AuditEvent& event) {
   return event.credential_id.starts_with(api::kTokenCredential) || !event.login.issuer.empty() ? "token" : "";
 }
 
-bool ShowsMfa(const Login& login) {
+bool ShowsMfa(const AuditEvent& event, const api::RegionRules::Identity* identity) {
+  const Login& login = event.login;
+  if (const auto* issuer = identity == nullptr ? nullptr : api::IssuerOf(*identity, event.user)) {
+    const auto is_declared = [&](std::string_view method) {
+      return api::DeclaresMfa(*issuer, api::kMethodsExtra, method);
+    };
+    if (api::DeclaresMfa(*issuer, api::kLevelExtra, login.level) || AnyMethod(login, is_declared)) return true;
+  }
   // A code alone, as in a login without a password, is one factor.
   const auto is_further_factor = [&](std::string_view method) {
     return method == "mfa" || (login.methods.contains(',') && api::MeansMfa(api::kMethodsExtra, method));

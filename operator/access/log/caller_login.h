@@ -11,7 +11,8 @@ namespace rempart::access_log {
 // Returns "certificate", "token", or "" if the event does not say.
 std::string_view CredentialKind(const AuditEvent& event);
 
-bool ShowsMfa(const Login& login);
+// `identity` may be null. Of an issuer's `mfaValues`, only amr and acr are compared.
+bool ShowsMfa(const AuditEvent& event, const api::RegionRules::Identity* identity);
 
 // Whether the caller is a person who is not excepted, and did not log in with one of the issuers as it requires. Of an
 // issuer's `require`, only amr and acr are compared.

@@ -37,6 +37,8 @@ RbacBinding DecodeBinding(kube::View object) {
                       .role_kind = std::string(object["roleRef"]["kind"].Str()),
                       .role_name = std::string(object["roleRef"]["name"].Str())};
   binding.shared_controller = object["metadata"]["labels"][kSharedControllerLabel].Str() == "true";
+  binding.of_rempart = object["metadata"]["labels"]["app.kubernetes.io/part-of"].Str() == "rempart";
+  binding.created = ParseTime(object["metadata"]["creationTimestamp"].Str()).value_or(WallTime());
   object["subjects"].ForEachElement([&](kube::View subject) {
     binding.subjects.push_back({std::string(subject["kind"].Str()), std::string(subject["namespace"].Str()),
                                 std::string(subject["name"].Str())});

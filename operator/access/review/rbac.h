@@ -31,6 +31,8 @@ struct RbacBinding {
   std::string role_kind, role_name;
   std::vector<RbacSubject> subjects;
   bool shared_controller = false;  // it has kSharedControllerLabel
+  bool of_rempart = false;         // it has the labels of Rempart's chart
+  WallTime created{};
 };
 // With the value "true" on a binding, an admin declares that its service accounts serve all tenants.
 inline constexpr std::string_view kSharedControllerLabel = "rempart.dev/shared-controller";

@@ -26,7 +26,11 @@ MetricLabels CheckLabels(const std::string& region, const Check& check, std::str
 
 CheckController::CheckController(const cache::Services& services, perimeter::OperatorIdentity& identity,
                                  CheckSettings settings)
-    : services_(services), identity_(identity), settings_(settings) {
+    : services_(services),
+      identity_(identity),
+      settings_(settings),
+      causes_(services.metrics, "rempart_check_cause", "1 while the check fails only because the check `cause` does.") {
+  if (settings.history) history_.emplace(services, identity, settings.interval);
   const kube::Waker list = services.AddController("checks", *this, {.dry_runs = false});
   services.caches.regions.AddListener([this, list](const auto& before, const auto&) {
     if (before) return;
@@ -65,7 +69,8 @@ Facts CheckController::CurrentFacts(const std::string& region) {
   facts.audit_off = settings_.audit_interval == Duration::zero();
   for (const auto& [pod, name] : facts.own_pods)  // no other node changes a result
     if (const auto node = caches.nodes.Get({"", name}))
-      facts.nodes.push_back({.name = name, .region = node->region_label});
+      facts.nodes.push_back(
+          {.name = name, .region = node->region_label, .awaits_location_until = node->AwaitsLocationUntil()});
   for (const auto& ns : caches.namespaces.List()) facts.namespaces.push_back(*ns);
   for (const auto& one : caches.regions.List()) facts.region_names.insert(one->meta.key.name);
   for (const auto& profile : caches.profiles.List())
@@ -78,13 +83,29 @@ Facts CheckController::CurrentFacts(const std::string& region) {
   return facts;
 }
 
-CheckPlan CheckController::Plan(const api::SovereignRegion& region, Json patch) {
+CheckPlan CheckController::Plan(const api::SovereignRegion& region, Json patch,
+                                const std::optional<perimeter::AuditSummary>& audit,
+                                const std::map<std::string, std::size_t>& pods_outside) {
   const std::string& name = region.meta.key.name;
   const WallTime now = services_.clock.Now();
-  const Facts facts = CurrentFacts(name);
+  Facts facts = CurrentFacts(name);
+  facts.pods_outside = pods_outside;
+  if (audit) {
+    auto& violations = facts.violations.emplace();
+    for (const auto& [rule, by_namespace] : audit->by_namespace)
+      for (const auto& [ns, one] : by_namespace) violations.push_back({rule, ns, one.count, one.first});
+  }
   // After a restart, the last results stay until the first lists enqueue the region.
   if (!facts.read_at && patch.is_null()) return {.requeue_after = settings_.interval};
   CheckPlan plan = PlanChecks(region, std::move(patch), facts, settings_, now);
+  if (history_ && facts.read_at) history_->Add(std::move(plan.observation));
+  GaugeSet::Series causes;
+  for (const auto& [check, verdict] : plan.verdicts)
+    if (!verdict.cause().empty())
+      causes.emplace_back(
+          MetricLabels{{"region", name}, {"check", std::string(check->id)}, {"cause", std::string(verdict.cause())}},
+          1);
+  causes_.Replace(name, std::move(causes));
   // The stored time also stops if the status cannot be written.
   const WallTime written = ParseTime(PointerText(api::StatusBefore(region.status_json), "/checks/time")).value_or(now);
   for (const auto& [check, verdict] : plan.verdicts)
@@ -104,6 +125,8 @@ void CheckController::Forget(const std::string& region) {
     for (const std::string_view result : kResultNames)
       services_.metrics.RemoveGauge(kCheckMetric, CheckLabels(region, check, result));
   services_.metrics.RemoveGauge(kCheckTimeMetric, {{"region", region}});
+  causes_.Replace(region, {});
+  if (history_) history_->Enqueue();
 }
 
 }  // namespace rempart::checks

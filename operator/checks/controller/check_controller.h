@@ -3,11 +3,15 @@
 // OperatorApp owns it. Thread-safe.
 #pragma once
 
+#include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "operator/cache/services.h"
 #include "operator/checks/controller/check_plan.h"
+#include "operator/checks/controller/history_controller.h"
+#include "operator/perimeter/gate/audit_summary.h"
 #include "operator/perimeter/gate/operator_identity.h"
 
 namespace rempart::checks {
@@ -20,8 +24,10 @@ class CheckController {
   // Lists the facts, and enqueues every region. It has one key.
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
 
-  // The region's reconciler calls these, and writes the plan. See PlanChecks.
-  CheckPlan Plan(const api::SovereignRegion& region, Json patch);
+  // The region's reconciler calls these, and writes the plan. See PlanChecks. `audit` and `pods_outside`, by namespace,
+  // are what the status counts.
+  CheckPlan Plan(const api::SovereignRegion& region, Json patch, const std::optional<perimeter::AuditSummary>& audit,
+                 const std::map<std::string, std::size_t>& pods_outside);
   void Forget(const std::string& region);
 
  private:
@@ -30,6 +36,8 @@ class CheckController {
   const cache::Services& services_;
   perimeter::OperatorIdentity& identity_;
   const CheckSettings settings_;
+  std::optional<HistoryController> history_;
+  GaugeSet causes_;
   std::mutex mutex_;
   Facts listed_;  // guarded by mutex_
 };

@@ -7,6 +7,7 @@
 
 #include "operator/api/conditions.h"
 #include "operator/api/names.h"
+#include "operator/checks/history/observe.h"
 #include "src/base/json_members.h"
 #include "src/base/text.h"
 #include "src/kube/status.h"
@@ -23,10 +24,12 @@ Json RegionObject(const api::SovereignRegion& region, const Json& status) {
 }
 
 // The counts in a passing check's message change all the time, and would cause writes.
-Json ResultsJson(const Verdicts& verdicts) {
+Json ResultsJson(const Verdicts& verdicts, bool was_observed, WallTime now) {
   Json results = Json::array();
   for (const auto& [check, verdict] : verdicts) {
-    results.push_back({{"check", check->id}, {"result", NameOf(verdict.result())}});
+    const WallTime since = was_observed ? verdict.since().value_or(now) : now;
+    results.push_back({{"check", check->id}, {"result", NameOf(verdict.result())}, {"since", FormatTime(since)}});
+    if (!verdict.cause().empty()) results.back()["cause"] = verdict.cause();
     if (verdict.needs_attention()) results.back()["message"] = CleanText(verdict.message(), kMaxResultMessage);
   }
   return results;
@@ -45,6 +48,16 @@ api::Condition ChecksPassed(const Context& in, const Verdicts& verdicts) {
             in.Say("unknown: {}", "inconnus : {}", fmt::join(unknown, ", "))};
   return {"ChecksPassed", "True", "AllHold",
           in.Say("each check holds or is not configured", "chaque contrôle est satisfait ou non configuré")};
+}
+
+// An older CRD prunes the newer fields. Writing them again at once would never end, so they wait for the heartbeat.
+bool IsStored(Json status, const Json& before) {
+  if (ValueAt(before, {"checks", "classifiedSince"}).is_null()) {
+    status["checks"].erase("classifiedSince");
+    for (Json& one : status["checks"]["results"])
+      for (const char* field : {"since", "cause"}) one.erase(field);
+  }
+  return status == before;
 }
 
 // A feature that is off fires no alert, so switching it off must leave a trace.
@@ -82,6 +95,7 @@ CheckPlan PlanChecks(const api::SovereignRegion& region, Json patch, const Facts
   checks.update({{"time", FormatTime(now)},
                  {"intervalSeconds", seconds(settings.interval)},
                  {"auditIntervalSeconds", seconds(settings.audit_interval)}});
+  if (!MemberTime(checks, "classifiedSince")) checks["classifiedSince"] = FormatTime(now);
 
   const RegionView view = ViewRegion(region, RegionObject(region, status), facts);
   const Context in(view, region.rules.language, now);
@@ -89,7 +103,11 @@ CheckPlan PlanChecks(const api::SovereignRegion& region, Json patch, const Facts
   std::erase_if(plan.verdicts, [](const CheckVerdict& one) { return one.check->kind == Check::Kind::kControlPlane; });
   AddSwitchedOffEvent(in, plan);
 
-  checks["results"] = ResultsJson(plan.verdicts);
+  if (settings.history) plan.observation = history::Observe(in, plan.verdicts);
+
+  const Json& last_time = ValueAt(before, {"checks", "time"});
+  const auto last = ParseTime(TextView(last_time));
+  checks["results"] = ResultsJson(plan.verdicts, last && *last >= now - HeartbeatLifetime(settings.interval), now);
   // Other conditions keep their order: scripts read Ready as the first.
   const Json passed =
       api::ConditionsJson({ChecksPassed(in, plan.verdicts)}, api::ConditionsOf(before), region.meta.generation, now)
@@ -102,10 +120,8 @@ CheckPlan PlanChecks(const api::SovereignRegion& region, Json patch, const Facts
   else
     *old = passed;
 
-  const Json& last_time = ValueAt(before, {"checks", "time"});
   checks["time"] = last_time;
-  const auto last = ParseTime(TextView(last_time));
-  if (patch.empty() && status == before && last && *last <= now && *last > now - settings.interval) {
+  if (patch.empty() && IsStored(status, before) && last && *last <= now && *last > now - settings.interval) {
     plan.requeue_after = *last + settings.interval - now;
     return plan;
   }

@@ -6,12 +6,14 @@
 #include <vector>
 
 #include "operator/checks/checks.h"
+#include "operator/checks/history/span.h"
 #include "src/kube/runtime/events.h"
 
 namespace rempart::checks {
 
 struct CheckSettings {
   Duration interval{}, audit_interval{};
+  bool history = true;
 };
 
 struct CheckPlan {
@@ -19,6 +21,7 @@ struct CheckPlan {
   Json status_patch;  // null if nothing changes
   std::vector<kube::Event> events;
   Duration requeue_after{};  // until the next heartbeat
+  history::Observation observation{};
 };
 
 // `patch` holds the region's other status changes, or is null. The plan's patch includes it, so that a change and its

@@ -35,9 +35,7 @@ void FactReader::List(const kube::Resource& resource, const std::function<void(k
 void FactReader::ReadPerimeter() {
   ReadAll(api::kNodes, ReadNodeFacts, facts_.nodes);
   std::ranges::sort(facts_.nodes, {}, &NodeFacts::name);
-  List(api::kNamespaces, [&](kube::View object) {
-    if (auto ns = api::DecodeNamespace(object)) facts_.namespaces.push_back(*std::move(ns));
-  });
+  ReadNamespaces();
   List(api::kProfiles, [&](kube::View object) {
     const auto profile = api::DecodeHostingProfile(object);
     if (const auto expires = profile ? profile->expires : std::nullopt)
@@ -80,6 +78,17 @@ void FactReader::ReadComponents(const std::string& operator_namespace) {
     if (auto heartbeat = api::DecodeHeartbeat(lease)) facts_.heartbeats.push_back(*std::move(heartbeat));
   };
   List(api::kHeartbeats, add_heartbeat, {.query = "labelSelector=" + kube::Escape(api::kHeartbeatLabel)});
+}
+
+void FactReader::ReadAccess() {
+  ReadNamespaces();
+  ReviewRbac();
+}
+
+void FactReader::ReadNamespaces() {
+  List(api::kNamespaces, [&](kube::View object) {
+    if (auto ns = api::DecodeNamespace(object)) facts_.namespaces.push_back(*std::move(ns));
+  });
 }
 
 void FactReader::ReviewRbac() {

@@ -25,6 +25,8 @@ class FactReader {
   void ReadFeatures(const std::string& operator_namespace);
   // All pods, workloads and releases. This is slow in a large cluster, so only the report does it. Call it last.
   void ReadWorkloads();
+  // Only namespaces and RBAC, for ClassifyAccess.
+  void ReadAccess();
   // Instead of the others, for a tenant's report: nodes, and what belongs to this namespace.
   void ReadNamespace(const api::Namespace& tenant);
 
@@ -36,6 +38,7 @@ class FactReader {
         resource, [&](kube::View object) { into.push_back(read(object)); }, std::move(call));
   }
   void ReadComponents(const std::string& operator_namespace);
+  void ReadNamespaces();
   void ReviewRbac();
   void ReadPods(const std::string& ns);  // "" for all
   void ReadSites();

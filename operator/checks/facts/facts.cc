@@ -91,10 +91,14 @@ NodeFacts ReadNodeFacts(kube::View node) {
   const kube::View labels = node["metadata"]["labels"];
   // A lost node keeps its region's label for the grace period.
   const bool lost = labels[api::kNodeRegionLabel].Str() == labels[api::kNodeLostRegionLabel].Str();
-  return {ShownText(node["metadata"]["name"]), lost ? "" : ShownText(labels[api::kNodeRegionLabel]),
-          ShownText(labels[api::kTopologyZone]), ShownText(node["spec"]["providerID"]),
+  const auto decoded = api::DecodeNode(node);
+  return {ShownText(node["metadata"]["name"]),
+          lost ? "" : ShownText(labels[api::kNodeRegionLabel]),
+          ShownText(labels[api::kTopologyZone]),
+          ShownText(node["spec"]["providerID"]),
           labels["node-role.kubernetes.io/control-plane"].exists() ||
-              labels["node-role.kubernetes.io/master"].exists() || labels["node-role.kubernetes.io/etcd"].exists()};
+              labels["node-role.kubernetes.io/master"].exists() || labels["node-role.kubernetes.io/etcd"].exists(),
+          decoded ? decoded->AwaitsLocationUntil() : WallTime()};
 }
 
 ComponentFacts ReadComponentFacts(kube::View workload) {

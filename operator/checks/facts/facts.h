@@ -26,6 +26,7 @@ inline constexpr kube::Resource kServices{"", "v1", "services", "Service", true}
 struct NodeFacts {
   std::string name, region, zone, provider_id;
   bool control_plane = false;
+  WallTime awaits_location_until{};  // as in api::Node
 };
 // A Deployment or StatefulSet of Rempart's chart.
 struct ComponentFacts {
@@ -116,6 +117,12 @@ AirlockFacts ReadAirlockFacts(kube::View airlock);
 SupportAccessFacts ReadSupportAccessFacts(kube::View access);
 std::optional<SiteFacts> ReadSiteFacts(kube::View attestation);
 
+struct ViolationFacts {
+  std::string rule, ns;  // ns: "" for cluster-scoped objects
+  std::uint64_t count = 0;
+  std::string first;  // "Pod acme/web"
+};
+
 struct Facts {
   std::optional<WallTime> read_at;     // when the first list began
   std::string cluster;                 // the uid of kube-system
@@ -134,7 +141,10 @@ struct Facts {
   std::set<std::string> policies, policy_bindings;   // names
   std::map<std::string, WallTime> exceptions_until;  // by policy, see api::kExceptionsUntilAnnotation
   std::map<std::string, WallTime> profile_expiry;
-  bool audit_off = false;  // whoever gathered the facts runs no audit
+  // What the status of the one region at hand only counts. The operator has these, and a tenant's report the first.
+  std::optional<std::vector<ViolationFacts>> violations;
+  std::map<std::string, std::size_t> pods_outside;  // by namespace
+  bool audit_off = false;                           // whoever gathered the facts runs no audit
   std::vector<KeyFacts> keys;
   std::vector<DestructionFacts> destructions;
   std::vector<ReleaseFacts> releases;

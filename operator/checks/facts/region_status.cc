@@ -1,5 +1,7 @@
 #include "operator/checks/facts/region_status.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 #include <limits>
@@ -82,10 +84,12 @@ void ReadChecks(const Json& checks, RegionStatus& region) {
   // After a rollback, an older operator runs self-tests, and leaves these results as they were.
   if (!time || (tested && *tested > *time)) return;
   region.heartbeat = *time;
+  region.classified_since = MemberTime(checks, "classifiedSince");
   region.heartbeat_interval = seconds("intervalSeconds");
   region.audit_interval = seconds("auditIntervalSeconds");
   ForFirst(MemberOrNull(checks, "results"), kRules, [&](const Json& one) {
-    region.checks[BoundedTextAt(one, "check")] = {BoundedTextAt(one, "result"), BoundedTextAt(one, "message", kText)};
+    region.checks[BoundedTextAt(one, "check")] = {BoundedTextAt(one, "result"), BoundedTextAt(one, "message", kText),
+                                                  BoundedTextAt(one, "cause"), MemberTime(one, "since")};
   });
 }
 
@@ -118,7 +122,14 @@ void ReadWaivedAndDenied(const Json& spec, const Json& status, RegionStatus& reg
                                  BoundedTextAt(one, "reason", kText),
                                  ParseTime(MemberText(one, "until")).value_or(WallTime()),
                                  0,
-                                 {}});
+                                 {},
+                                 NamesIn(MemberOrNull(one, "checks"), kListed),
+                                 NamesIn(MemberOrNull(one, "access"), kListed),
+                                 BoundedTextAt(one, "binding", kText),
+                                 BoundedTextAt(one, "subject")});
+    RegionStatus::Exception& added = region.exceptions.back();
+    if (const auto slash = added.binding.find('/'); slash != std::string::npos)
+      added.ns = added.binding.substr(0, slash);
   });
   ForFirst(ValueAt(status, {"audit", "waived"}), api::kMaxExceptions, [&](const Json& one) {
     const auto its = std::ranges::find(region.exceptions, MemberText(one, "exception"), &RegionStatus::Exception::name);
@@ -135,6 +146,18 @@ void ReadWaivedAndDenied(const Json& spec, const Json& status, RegionStatus& reg
 }
 
 }  // namespace
+
+std::string RegionStatus::Exception::What() const {
+  return binding.empty() ? rule : fmt::format("{}", fmt::join(checks, ","));
+}
+
+std::string RegionStatus::Exception::Scope() const {
+  return binding.empty() ? ns + "/" + (workload.empty() ? "*" : workload) : subject + " in " + binding;
+}
+
+bool RegionStatus::MayBeOutside(const std::string& node) const {
+  return outside != names_outside.size() || std::ranges::count(names_outside, node) > 0;
+}
 
 bool RegionStatus::IsReady() const { return current && !deleting && ready && ready->status == "True"; }
 

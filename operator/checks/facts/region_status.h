@@ -31,7 +31,12 @@ struct RegionStatus {
     WallTime until{};
     std::uint64_t count = 0;           // of the objects that need it
     std::vector<std::string> objects;  // the first of them
-    std::string Scope() const { return ns + "/" + (workload.empty() ? "*" : workload); }
+    // Of an accepted finding, which has no rule. Its `ns` is that of its binding.
+    std::vector<std::string> checks{}, access{};
+    std::string binding{}, subject{};
+
+    std::string What() const;   // the rule, or the checks
+    std::string Scope() const;  // "acme/web", "acme/*", or "group:ops in kube-system/ops"
   };
   struct DeniedWorkload {
     std::string workload, rule, message;
@@ -69,11 +74,15 @@ struct RegionStatus {
   // status.checks: the operator's heartbeat, and its own verdicts by check.
   struct CheckEntry {
     std::string result, message;
+    std::string cause{};
+    std::optional<WallTime> since{};
   };
-  std::optional<WallTime> heartbeat;
+  std::optional<WallTime> heartbeat, classified_since;
   Duration heartbeat_interval{}, audit_interval{};
   std::map<std::string, CheckEntry, std::less<>> checks;
 
+  // False for a node without the region's label that the operator does not list as outside: it gets the label soon.
+  bool MayBeOutside(const std::string& node) const;
   // Ready is True, and said of the spec as it is now.
   bool IsReady() const;
   // The audit covers the spec and the namespaces as they are now, and could read everything.

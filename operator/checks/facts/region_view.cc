@@ -29,7 +29,7 @@ void CountPods(RegionView& view) {
     TenantPods& tenant = view.tenants.emplace_back(TenantPods{.ns = ns});
     for (const auto& [node, count] : by_node) {
       const auto found = nodes.find(node);
-      if (found == nodes.end()) {
+      if (found == nodes.end() || view.IsUnlabelledYet(*found->second)) {
         view.pods_on_unknown_nodes += count;
         continue;
       }
@@ -45,7 +45,38 @@ void CountPods(RegionView& view) {
   std::ranges::stable_partition(view.tenants, [](const TenantPods& tenant) { return tenant.pods_outside > 0; });
 }
 
+// The status names only the first objects of each rule, as "Pod acme/web".
+void AttributeByNames(const RegionStatus::RuleCount& rule, std::vector<ViolationFacts>& all) {
+  constexpr std::size_t kMaxNamed = 5;
+  std::map<std::string, ViolationFacts> by_namespace;
+  for (const std::string& object : rule.objects) {
+    const std::size_t begin = object.find(' ') + 1, slash = object.find('/');
+    const std::string ns = slash == std::string::npos || slash < begin ? "" : object.substr(begin, slash - begin);
+    ++by_namespace.try_emplace(ns, rule.rule, ns, 0, object).first->second.count;
+  }
+  for (auto& [ns, one] : by_namespace) all.push_back(std::move(one));
+  if (rule.count <= rule.objects.size()) return;
+  const std::uint64_t rest = rule.count - rule.objects.size();
+  if (rule.objects.empty() || rule.objects.size() >= kMaxNamed || by_namespace.size() > 1)
+    all.push_back({rule.rule, "*", rest, ""});
+  else
+    all.back().count += rest;  // an object can violate a rule several times
+}
+
+void AttributeViolations(RegionView& view) {
+  if (const auto& known = view.facts->violations)
+    view.violations = *known;
+  else
+    for (const RegionStatus::RuleCount& rule : view.status.by_rule)
+      if (rule.count > 0) AttributeByNames(rule, view.violations);
+}
+
 }  // namespace
+
+bool RegionView::IsUnlabelledYet(const NodeFacts& node) const {
+  return node.region.empty() &&
+         (facts->read_at.value_or(WallTime::max()) < node.awaits_location_until || !status.MayBeOutside(node.name));
+}
 
 bool RegionView::KnowsPlacement() const {
   return facts->lists_all_pods && facts->WasRead(api::kNodes) && facts->WasRead(api::kNamespaces) &&
@@ -69,6 +100,7 @@ RegionView ViewRegion(api::SovereignRegion spec, const Json& region, const Facts
   view.exempt.insert(view.spec.rules.exempt_namespaces.begin(), view.spec.rules.exempt_namespaces.end());
   FindGoverned(view);
   CountPods(view);
+  AttributeViolations(view);
   return view;
 }
 

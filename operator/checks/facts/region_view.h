@@ -34,8 +34,11 @@ struct RegionView {
   std::vector<TenantPods> tenants;                  // that have pods; those with pods outside first, then by name
   std::map<std::string, std::int64_t> pods_by_node;
   std::int64_t pods = 0, pods_outside = 0;
-  // Counted nowhere else. Their node was just deleted, or joined after the nodes were listed.
+  // Counted nowhere else. Their node was just deleted, joined after the nodes were listed, or awaits its label.
   std::int64_t pods_on_unknown_nodes = 0;
+  std::vector<ViolationFacts> violations;  // status.by_rule by namespace, which may be "*" for some
+
+  bool IsUnlabelledYet(const NodeFacts& node) const;
 
   bool KnowsPlacement() const;  // nodes, namespaces and pods were all read
 

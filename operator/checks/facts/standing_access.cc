@@ -13,12 +13,25 @@
 namespace rempart::checks {
 namespace {
 
-// The chart lets everybody reach the key service's pods through the API server. The service authenticates each call.
-bool IsKeyServiceProxy(const access::Grant& grant, const RegionView& region) {
-  const auto& allowed = region.facts->rbac->roles[grant.role].access;
-  return grant.binding.ns == region.operator_namespace && allowed.size() == 1 &&
-         allowed.front().kind == access::AccessKind::kProxy && !allowed.front().names.empty();
+// Whether a tenant's service account gets access that is not limited to tenants who granted it.
+bool IsTenantWithWideAccess(const access::Grant& grant, const access::RbacSubject& subject, const RegionView& region) {
+  return !region.governed.contains(grant.binding.ns) && region.governed.contains(AccountOf(subject).ns);
 }
+
+AccessFindings FindAccess(const RegionView& region,
+                          const std::function<bool(const access::Grant&, const access::RbacSubject&)>& matches) {
+  AccessFindings found;
+  if (!region.facts->rbac) return found;
+  for (const access::Grant& grant : region.facts->rbac->grants) {
+    if (grant.state != access::RoleState::kFound || !ReachesRegion(grant, region)) continue;
+    if (IsOpenProxy(grant, region)) continue;
+    for (const access::RbacSubject& subject : grant.binding.subjects)
+      if (matches(grant, subject) && !IsSupportGrant(grant, subject, region)) found.push_back({&grant, &subject});
+  }
+  return found;
+}
+
+}  // namespace
 
 bool IsEverybody(const access::RbacSubject& subject) {
   if (subject.kind == "User") return subject.name == "system:anonymous";
@@ -27,7 +40,6 @@ bool IsEverybody(const access::RbacSubject& subject) {
           subject.name == "system:serviceaccounts");
 }
 
-// Returns the service account that a subject names. The group of a namespace includes its default account.
 kube::ObjectKey AccountOf(const access::RbacSubject& subject) {
   constexpr std::string_view kGroup = "system:serviceaccounts:", kUser = api::kServiceAccountPrefix;
   if (subject.kind == "ServiceAccount") return {subject.ns, subject.name};
@@ -38,30 +50,58 @@ kube::ObjectKey AccountOf(const access::RbacSubject& subject) {
   return {subject.name.substr(kUser.size(), colon - kUser.size()), subject.name.substr(colon + 1)};
 }
 
-// Whether a tenant's service account gets access that is not limited to tenants who granted it.
-bool IsTenantWithWideAccess(const access::Grant& grant, const access::RbacSubject& subject, const RegionView& region) {
-  return !region.governed.contains(grant.binding.ns) && region.governed.contains(AccountOf(subject).ns);
+// The chart lets everybody reach the key service's pods, which authenticate each call. Sealed Secrets does the same for
+// its public key; but the Service could as well be a dashboard, so an admin must label that binding.
+bool IsOpenProxy(const access::Grant& grant, const RegionView& region) {
+  const auto& allowed = region.facts->rbac->roles[grant.role].access;
+  const std::string& ns = grant.binding.ns;
+  return (ns == region.operator_namespace || (grant.binding.shared_controller && region.exempt.contains(ns))) &&
+         allowed.size() == 1 && allowed.front().kind == access::AccessKind::kProxy && !allowed.front().names.empty();
 }
 
-std::string AccessEntry(const access::Grant& grant, const access::RbacSubject& subject) {
-  return fmt::format("{} ({})", SubjectText(subject), BindingText(grant.binding));
+std::string AccessFinding::Text() const {
+  return fmt::format("{} ({})", SubjectText(*subject), BindingText(grant->binding));
 }
 
-std::vector<std::string> FindAccess(
-    const RegionView& region, const std::function<bool(const access::Grant&, const access::RbacSubject&)>& matches) {
-  std::vector<std::string> found;
-  if (!region.facts->rbac) return found;
-  for (const access::Grant& grant : region.facts->rbac->grants) {
-    if (grant.state != access::RoleState::kFound || !ReachesRegion(grant, region)) continue;
-    if (IsKeyServiceProxy(grant, region)) continue;
-    for (const access::RbacSubject& subject : grant.binding.subjects)
-      if (matches(grant, subject) && !IsSupportGrant(grant, subject, region))
-        found.push_back(AccessEntry(grant, subject));
-  }
-  return found;
+std::string AccessFinding::BindingName() const {
+  return grant->binding.ns.empty() ? grant->binding.name : grant->binding.ns + "/" + grant->binding.name;
 }
 
-}  // namespace
+std::vector<std::string> TextsOf(const AccessFindings& findings) {
+  std::vector<std::string> texts;
+  texts.reserve(findings.size());
+  for (const AccessFinding& one : findings) texts.push_back(one.Text());
+  return texts;
+}
+
+std::vector<std::string> KindsOf(const AccessFinding& finding, const RegionView& region) {
+  std::vector<std::string> kinds;
+  for (const access::AllowedAccess& allowed : region.facts->rbac->roles[finding.grant->role].access)
+    kinds.emplace_back(access::NameOf(allowed.kind));
+  return kinds;
+}
+
+bool Accepts(const api::AcceptedFinding& exception, const AccessFinding& finding, const RegionView& region) {
+  const auto is_accepted = [&](const std::string& kind) { return std::ranges::count(exception.access, kind) > 0; };
+  return exception.binding == finding.BindingName() && exception.subject == AllowListEntry(*finding.subject) &&
+         (exception.access.empty() || std::ranges::all_of(KindsOf(finding, region), is_accepted));
+}
+
+bool IsDeclaredAdmin(const access::RbacSubject& subject, const RegionView& region) {
+  const api::RegionRules::Access& access = region.spec.rules.access;
+  const std::string entry = AllowListEntry(subject);
+  return std::ranges::count(access.admins, entry) > 0 ||
+         (access.reviewed && std::ranges::count(access.reviewed->admins, entry) > 0);
+}
+
+bool IsDeclaredController(const AccessFinding& finding, const RegionView& region) {
+  const std::string ns = AccountOf(*finding.subject).ns;
+  if (finding.grant->binding.shared_controller && !ns.empty()) return true;
+  const auto& reviewed = region.spec.rules.access.reviewed;
+  return reviewed &&
+         (std::ranges::count(reviewed->controllers, AllowListEntry(*finding.subject)) > 0 ||
+          (!ns.empty() && std::ranges::count(reviewed->controllers, "group:system:serviceaccounts:" + ns) > 0));
+}
 
 std::string SubjectText(const access::RbacSubject& subject) {
   return subject.kind + " " +
@@ -101,7 +141,7 @@ bool IsSupportGrant(const access::Grant& grant, const access::RbacSubject& subje
 
 bool IsRbacComplete(const Facts& facts) { return facts.rbac && facts.rbac->unread.empty(); }
 
-std::vector<std::string> StaffStandingAccess(const RegionView& region) {
+AccessFindings StaffStandingAccess(const RegionView& region) {
   const auto& support = region.spec.rules.access.support;
   if (!support) return {};
   return FindAccess(region, [&](const auto&, const auto& subject) {
@@ -109,7 +149,17 @@ std::vector<std::string> StaffStandingAccess(const RegionView& region) {
   });
 }
 
-std::vector<std::string> OpenAccess(const RegionView& region) {
+AccessFindings SupportIssuerAccess(const RegionView& region) {
+  const auto& access = region.spec.rules.access;
+  if (!access.support || !access.identity) return {};
+  return FindAccess(region, [&](const auto&, const auto& subject) {
+    const auto* issuer = subject.kind == "ServiceAccount" ? nullptr : api::IssuerOf(*access.identity, subject.name);
+    return issuer != nullptr && issuer->name == access.identity->support_issuer && !IsDeclaredAdmin(subject, region) &&
+           std::ranges::count(access.support->staff, AllowListEntry(subject)) == 0;
+  });
+}
+
+AccessFindings OpenAccess(const RegionView& region) {
   return FindAccess(region, [&](const auto& grant, const auto& subject) {
     // Also in a namespace of no region: every pod there that names no account gets this access.
     const kube::ObjectKey account = AccountOf(subject);
@@ -118,22 +168,22 @@ std::vector<std::string> OpenAccess(const RegionView& region) {
   });
 }
 
-std::vector<std::string> AccessWithoutIssuer(const RegionView& region, const api::RegionRules::Identity& identity,
-                                             std::string_view kind) {
+AccessFindings AccessWithoutIssuer(const RegionView& region, const api::RegionRules::Identity& identity,
+                                   std::string_view kind) {
   return FindAccess(region, [&](const auto& grant, const auto& subject) {
     return subject.kind == kind && !access::IsBuiltInController(grant.binding, subject) &&
            LoginOf(subject, identity).kind == SubjectLogin::Kind::kUnlisted;
   });
 }
 
-std::vector<std::string> ImpersonationOfExcepted(const RegionView& region, const api::RegionRules::Identity& identity) {
+AccessFindings ImpersonationOfExcepted(const RegionView& region, const api::RegionRules::Identity& identity) {
   std::vector<kube::ObjectKey> accounts;  // without a name for all those of a namespace
   for (const std::string& entry : identity.except) {
     const bool is_group = entry.starts_with("group:");
     const kube::ObjectKey account = AccountOf({is_group ? "Group" : "User", "", entry.substr(entry.find(':') + 1)});
     if (!account.ns.empty()) accounts.push_back({account.ns, is_group ? "" : account.name});
   }
-  std::vector<std::string> found;
+  AccessFindings found;
   if (!region.facts->rbac) return found;
   for (const access::Grant& grant : region.facts->rbac->grants) {
     if (grant.state != access::RoleState::kFound) continue;
@@ -148,14 +198,15 @@ std::vector<std::string> ImpersonationOfExcepted(const RegionView& region, const
     };
     if (allowed == all.end() || std::ranges::none_of(accounts, is_reached)) continue;
     for (const access::RbacSubject& subject : grant.binding.subjects)
-      if (LoginOf(subject, identity).kind >= SubjectLogin::Kind::kIssuer) found.push_back(AccessEntry(grant, subject));
+      if (LoginOf(subject, identity).kind >= SubjectLogin::Kind::kIssuer) found.push_back({&grant, &subject});
   }
   return found;
 }
 
-std::vector<std::string> TenantControllerAccess(const RegionView& region, bool declared) {
+AccessFindings TenantControllerAccess(const RegionView& region, bool declared) {
   return FindAccess(region, [&](const auto& grant, const auto& subject) {
-    return grant.binding.shared_controller == declared && IsTenantWithWideAccess(grant, subject, region);
+    return IsTenantWithWideAccess(grant, subject, region) &&
+           IsDeclaredController({&grant, &subject}, region) == declared;
   });
 }
 

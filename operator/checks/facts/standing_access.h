@@ -19,18 +19,43 @@ bool IsRbacComplete(const Facts& facts);  // all roles and bindings were read
 bool ReachesRegion(const access::Grant& grant, const RegionView& region);
 bool IsSupportGrant(const access::Grant& grant, const access::RbacSubject& subject, const RegionView& region);
 
-// These return entries such as "Group support (ClusterRoleBinding admins)".
+// The access that one binding gives one of its subjects. Points into the facts.
+struct AccessFinding {
+  const access::Grant* grant = nullptr;
+  const access::RbacSubject* subject = nullptr;
+
+  std::string Text() const;         // "Group support (ClusterRoleBinding admins)"
+  std::string BindingName() const;  // as an exception names it
+};
+using AccessFindings = std::vector<AccessFinding>;
+std::vector<std::string> TextsOf(const AccessFindings& findings);
+// Returns the names of its kinds of access.
+std::vector<std::string> KindsOf(const AccessFinding& finding, const RegionView& region);
+// Whether the exception names this binding and subject, and all of their access. Its checks and its end are not read.
+bool Accepts(const api::AcceptedFinding& exception, const AccessFinding& finding, const RegionView& region);
+
+bool IsEverybody(const access::RbacSubject& subject);
+// Returns the service account that a subject names. The group of a namespace includes its default account.
+kube::ObjectKey AccountOf(const access::RbacSubject& subject);
+// Whether the grant only lets callers reach named pods or Services of the platform, which is meant to be open.
+bool IsOpenProxy(const access::Grant& grant, const RegionView& region);
+
 // Access of the support staff, or of everybody. RBAC does not show which other groups the staff are in.
-std::vector<std::string> StaffStandingAccess(const RegionView& region);
+AccessFindings StaffStandingAccess(const RegionView& region);
+// Access of the other users and groups of the support staff's issuer, except declared admins.
+AccessFindings SupportIssuerAccess(const RegionView& region);
 // Access of everybody, and cluster-wide access of the default service account of a namespace that is not exempt.
-std::vector<std::string> OpenAccess(const RegionView& region);
+AccessFindings OpenAccess(const RegionView& region);
 // Access of the subjects of this kind ("User", "Group") that match no issuer and are not excepted.
-std::vector<std::string> AccessWithoutIssuer(const RegionView& region, const api::RegionRules::Identity& identity,
-                                             std::string_view kind);
+AccessFindings AccessWithoutIssuer(const RegionView& region, const api::RegionRules::Identity& identity,
+                                   std::string_view kind);
 // People whom RBAC lets impersonate an excepted service account. Admission sees only that account.
-std::vector<std::string> ImpersonationOfExcepted(const RegionView& region, const api::RegionRules::Identity& identity);
-// Cluster-wide access of any service account in a governed namespace, such as an ingress controller's.
-// `declared` selects the bindings with access::kSharedControllerLabel, or those without it.
-std::vector<std::string> TenantControllerAccess(const RegionView& region, bool declared);
+AccessFindings ImpersonationOfExcepted(const RegionView& region, const api::RegionRules::Identity& identity);
+// Cluster-wide access of any service account in a governed namespace, such as an ingress controller's. `declared`
+// selects those of spec.access.reviewed.controllers and of bindings with access::kSharedControllerLabel, or the others.
+AccessFindings TenantControllerAccess(const RegionView& region, bool declared);
+
+bool IsDeclaredAdmin(const access::RbacSubject& subject, const RegionView& region);
+bool IsDeclaredController(const AccessFinding& finding, const RegionView& region);
 
 }  // namespace rempart::checks

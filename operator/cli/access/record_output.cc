@@ -39,7 +39,7 @@ Json EntryJson(const access_log::Entry& entry) {
   set("issuer", event.login.issuer);
   set("amr", event.login.methods);
   set("acr", event.login.level);
-  if (event.login != access_log::Login()) json["mfa"] = ShowsMfa(event.login);
+  if (event.login != access_log::Login()) json["mfa"] = entry.mfa;
   if (entry.unlisted_login) json["unlistedLogin"] = true;
   set("source", event.source);
   set("action", NameOf(entry.action));
@@ -64,7 +64,7 @@ std::string DescribeLogin(const access_log::Entry& entry) {
   std::vector<std::string_view> parts;
   if (entry.unlisted_login) parts = {"UNLISTED LOGIN", login.issuer.empty() ? CredentialKind(entry.event) : ""};
   if (login != access_log::Login())
-    parts.insert(parts.end(), {login.issuer, ShowsMfa(login) ? "MFA" : "no MFA", login.methods, login.level});
+    parts.insert(parts.end(), {login.issuer, entry.mfa ? "MFA" : "no MFA", login.methods, login.level});
   std::erase(parts, "");
   return parts.empty() ? "" : fmt::format(" ({})", fmt::join(parts, ", "));
 }

@@ -8,7 +8,8 @@
 
 #include "operator/access/review/review.h"
 #include "operator/api/conditions.h"
-#include "operator/checks/facts/region_view.h"
+#include "operator/checks/facts/access_classes.h"
+#include "operator/checks/facts/fact_reader.h"
 #include "operator/cli/access/review_output.h"
 #include "operator/cli/access/review_subjects.h"
 #include "operator/cli/common/flags.h"
@@ -46,6 +47,20 @@ Result<std::vector<RegionIdentity>> ReadRegionIdentities(kube::Api& api, const s
   return identities;
 }
 
+CommandResult ProposeAccess(const std::string& name, kube::Api& api) {
+  const auto reply = api.Get(api::kRegions, {"", name}, {});
+  const auto region = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+  if (!region) return Unusable(region.error());
+  checks::Facts facts;
+  checks::FactReader(api, facts).ReadAccess();
+  if (!facts.unread.empty()) return Unusable("--propose: " + facts.unread.begin()->second);
+  return {
+      fmt::format("# Remove each entry that must not reach tenants' data, and remove its binding too. Then run:\n"
+                  "#   kubectl patch sovereignregion {} --type=merge --patch-file FILE\n"
+                  "# If Git or Helm manages the region, put the lists there instead.\nspec:\n  access:\n{}",
+                  name, checks::ProposeReviewed(checks::ViewRegion(*region, facts), 4))};
+}
+
 }  // namespace
 
 CLI::App* AddAccessReviewCommand(CLI::App& access, AccessReviewArguments& arguments) {
@@ -59,7 +74,8 @@ CLI::App* AddAccessReviewCommand(CLI::App& access, AccessReviewArguments& argume
                  "\n"
                  "  kubectl rempart access review -n acme\n"
                  "  kubectl rempart access review -A --subject user:sam --subject group:support\n"
-                 "  kubectl rempart access review -A -o json");
+                 "  kubectl rempart access review -A -o json\n"
+                 "  kubectl rempart access review --propose france > reviewed.yaml");
   AddNamespaceFlag(*review, arguments.ns, "The namespace; default: that of the context");
   AddAllNamespacesFlag(*review, arguments.all_namespaces, "Review all namespaces");
   review
@@ -67,12 +83,18 @@ CLI::App* AddAccessReviewCommand(CLI::App& access, AccessReviewArguments& argume
                    "Only user:NAME, group:NAME or serviceaccount:NAMESPACE/NAME; can be repeated")
       ->allow_extra_args(false);
   review->add_flag("--all", arguments.all, "Also list Kubernetes' own controllers in the table");
-  AddOutputFlag(*review, arguments.format, {"table", "json"});
+  auto* output = AddOutputFlag(*review, arguments.format, {"table", "json"});
+  review
+      ->add_option("--propose", arguments.propose,
+                   "Print spec.access.reviewed for this region, with each subject that it does not explain yet")
+      ->excludes(output)
+      ->excludes("--subject");
   return review;
 }
 
 CommandResult RunAccessReview(const AccessReviewArguments& arguments, kube::Api& api, WallTime now) {
   constexpr std::size_t kMaxError = 500;
+  if (!arguments.propose.empty()) return ProposeAccess(arguments.propose, api);
   const auto subjects = ExpandSubjects(arguments.subjects);
   if (!subjects) return Unusable(subjects.error().message);
   const std::string ns = arguments.all_namespaces ? "" : arguments.ns;

@@ -22,6 +22,7 @@ struct AccessReviewArguments {
   bool all = false;  // Kubernetes' own controllers too
   std::string format = "table";
   std::vector<std::string> subjects;  // empty: everybody
+  std::string propose{};              // a region
 };
 CLI::App* AddAccessReviewCommand(CLI::App& access, AccessReviewArguments& arguments);
 

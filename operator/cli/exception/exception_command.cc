@@ -11,6 +11,7 @@
 #include "operator/checks/context.h"
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
+#include "operator/cli/exception/accepted_finding.h"
 #include "operator/cli/status/status.h"
 #include "operator/perimeter/audit/on_demand.h"
 #include "operator/rules/catalog.h"
@@ -116,26 +117,49 @@ std::string DefaultExceptionName(const ExceptionArguments& arguments) {
   return fmt::format("{}.rp-{}", scope, arguments.rule.substr(3));
 }
 
-CommandResult AddException(ExceptionArguments arguments, const EnforceDeps& deps) {
+// Returns the exception's entry without its reason and its end.
+Result<nlohmann::ordered_json> WaiverEntry(ExceptionArguments arguments, kube::Api& api) {
   for (char& c : arguments.rule) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  if (const Status valid = CheckRule(arguments.rule); !valid) return Unusable(valid.error().message);
+  if (const Status valid = CheckRule(arguments.rule); !valid) return Fail(valid.error());
+  if (arguments.ns.empty()) return Fail(Error::Invalid("-n: name the namespace that gets the exception"));
+  arguments.workload.erase(0, arguments.workload.find('/') + 1);  // kubectl's deployment/web
+  if (arguments.workload.contains('*'))
+    return Fail(
+        Error::Invalid("--workload: give one name without wildcards, or omit the flag for the whole namespace"));
+  if (const Status governed = CheckNamespace(arguments, api); !governed) return Fail(governed.error());
+  nlohmann::ordered_json entry = {
+      {"name", DefaultExceptionName(arguments)}, {"rule", arguments.rule}, {"namespace", arguments.ns}};
+  if (!arguments.workload.empty()) entry["workload"] = arguments.workload;
+  return entry;
+}
+
+std::string DescribeAdded(const Json& entry) {
+  if (entry.contains("binding"))
+    return fmt::format("The access of {} through {} ({}) is accepted for {}",
+                       Printable(MemberText(entry, "subject"), 300), Printable(MemberText(entry, "binding"), 512),
+                       fmt::join(MemberTexts(entry, "access"), " "), fmt::join(MemberTexts(entry, "checks"), ", "));
+  const std::string ns = MemberText(entry, "namespace"), workload = MemberText(entry, "workload");
+  return fmt::format("{} is waived for {}", MemberText(entry, "rule"),
+                     workload.empty() ? "namespace " + ns : ns + "/" + workload);
+}
+
+CommandResult AddException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
+  if (arguments.rule.empty() == arguments.binding.empty())
+    return Unusable("give --rule to waive a rule, or --binding to accept a finding of the checks");
   if (arguments.duration < std::chrono::seconds(1) || arguments.duration > kMaxExceptionLength)
     return Unusable("--for: give a duration from 1s to 366d, such as 30d");
   if (arguments.reason.find_first_not_of(" \t\n") == std::string::npos ||
       api::CountCharacters(arguments.reason) > api::kMaxExceptionReason)
     return Unusable(fmt::format("--reason: say why, in at most {} characters", api::kMaxExceptionReason));
-  if (arguments.ns.empty()) return Unusable("-n: name the namespace that gets the exception");
-  arguments.workload.erase(0, arguments.workload.find('/') + 1);  // kubectl's deployment/web
-  if (arguments.workload.contains('*'))
-    return Unusable("--workload: give one name without wildcards, or omit the flag for the whole namespace");
   const auto region = GetRegionObject(deps.api, arguments.region);
   if (!region) return Unusable(region.error().message);
-  if (const Status governed = CheckNamespace(arguments, deps.api); !governed) return Unusable(governed.error().message);
+  auto made =
+      arguments.binding.empty() ? WaiverEntry(arguments, deps.api) : AcceptedFindingEntry(arguments, *region, deps.api);
+  if (!made) return Unusable(made.error());
 
-  const std::string name = arguments.name.empty() ? DefaultExceptionName(arguments) : arguments.name;
-  const std::string until = FormatTime(deps.now() + arguments.duration);
-  nlohmann::ordered_json entry = {{"name", name}, {"rule", arguments.rule}, {"namespace", arguments.ns}};
-  if (!arguments.workload.empty()) entry["workload"] = arguments.workload;
+  nlohmann::ordered_json& entry = *made;
+  if (!arguments.name.empty()) entry["name"] = arguments.name;
+  const std::string name = entry["name"], until = FormatTime(deps.now() + arguments.duration);
   entry.update({{"reason", arguments.reason}, {"until", until}});
   Json operation = {{"op", "add"}, {"path", "/spec/exceptions/-"}, {"value", Json(entry)}};
   if (const std::string known = PointerToException(*region, name); !known.empty())
@@ -147,14 +171,11 @@ CommandResult AddException(ExceptionArguments arguments, const EnforceDeps& deps
   if (arguments.dry_run)
     return {"# Dry run: the region is unchanged. In Git, add this to its spec:\n" +
             manifest::YamlBlock(nlohmann::ordered_json{{"exceptions", nlohmann::ordered_json::array({entry})}}) + "\n"};
-  const std::string scope =
-      arguments.workload.empty() ? "namespace " + arguments.ns : arguments.ns + "/" + arguments.workload;
-  return AwaitPolicies(
-      arguments.region,
-      {fmt::format("{} is waived for {} until {}.\nTo end it earlier: kubectl rempart exception remove {} {}\n",
-                   arguments.rule, scope, until, arguments.region, name),
-       WarnOfManifest(*region)},
-      deps);
+  return AwaitPolicies(arguments.region,
+                       {fmt::format("{} until {}.\nTo end it earlier: kubectl rempart exception remove {} {}\n",
+                                    DescribeAdded(Json(entry)), until, arguments.region, name),
+                        WarnOfManifest(*region)},
+                       deps);
 }
 
 CommandResult RemoveException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
@@ -169,7 +190,9 @@ CommandResult RemoveException(const ExceptionArguments& arguments, const Enforce
     return Unusable(patched.error().message);
   std::string effect;
   for (const RegionStatus::Exception& one : checks::ReadRegionStatus(*region).exceptions)
-    if (one.name == arguments.name && one.count > 0)
+    if (one.name == arguments.name && !one.binding.empty())
+      effect = fmt::format("The access of {} counts again for {}.\n", one.Scope(), one.What());
+    else if (one.name == arguments.name && one.count > 0)
       effect = fmt::format("Nothing is evicted, but {} denies creating {} again: {}.\n", one.rule,
                            Counted(one.count, "object"), fmt::join(one.objects, ", "));
   if (arguments.dry_run)
@@ -188,8 +211,9 @@ CommandResult ListExceptions(const ExceptionArguments& arguments, const EnforceD
   if (status.exceptions.empty()) return {"", fmt::format("Region {} has no exceptions.\n", status.name)};
   std::vector<std::vector<std::string>> rows = {{"NAME", "RULE", "FOR", "UNTIL", "NEEDED BY", "REASON"}};
   for (const RegionStatus::Exception& one : status.exceptions) {
-    const std::string needed_by = status.IsAudited() ? Counted(one.count, "object") : "unknown";
-    rows.push_back({one.name, one.rule, one.Scope(), FormatTime(one.until),
+    std::string needed_by = status.IsAudited() ? Counted(one.count, "object") : "unknown";
+    if (!one.binding.empty()) needed_by = "-";
+    rows.push_back({one.name, one.What(), one.Scope(), FormatTime(one.until),
                     one.until > deps.now() ? needed_by : "ended", one.reason});
   }
   return {AlignedTable(rows)};
@@ -205,8 +229,19 @@ void AddExceptionCommands(CLI::App& parent, ExceptionArguments& arguments) {
     added->callback([&arguments, action] { arguments.action = action; });
     return added;
   };
-  auto* add = command(Action::kAdd, "add", "Waive one rule for a workload or a namespace, until a date");
-  add->add_option("--rule", arguments.rule, "The rule, like RP-301")->required();
+  auto* add =
+      command(Action::kAdd, "add", "Waive one rule for a workload or a namespace, or accept a finding, until a date");
+  add->add_option("--rule", arguments.rule, "The rule to waive, like RP-301");
+  auto* binding =
+      add->add_option("--binding", arguments.binding,
+                      "The binding to accept: NAMESPACE/NAME of a RoleBinding, or a ClusterRoleBinding's name");
+  add->add_option("--subject", arguments.subject,
+                  "The binding's subject, as user:NAME or group:NAME; needed if several are findings")
+      ->needs(binding);
+  add->add_option("--check", arguments.checks, "A check that leaves the finding out; default: each that has it")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->needs(binding);
   AddNamespaceFlag(*add, arguments.ns, "The namespace that gets the exception");
   add->add_option("--workload", arguments.workload,
                   "Only the workload or object of this name, with its pods and claims; default: the whole namespace");
@@ -216,6 +251,7 @@ void AddExceptionCommands(CLI::App& parent, ExceptionArguments& arguments) {
   add->add_option("--name", arguments.name, "The exception's name; default: from the namespace, workload and rule");
   AddDryRunFlag(*add, arguments.dry_run, "Print the entry for Git, and change nothing");
   AddExample(*add, "exception add france --rule RP-301 -n acme --workload db --for 30d --reason 'mirror pending'");
+  AddExample(*add, "exception add france --binding kube-system/public-key --for 365d --reason 'only a public key'");
   auto* list = command(Action::kList, "list", "List a region's exceptions, and how many objects need each");
   AddOutputFlag(*list, arguments.format, {"table", "json"});
   AddExample(*list, "exception list france");

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "operator/cli/enforce/enforce_command.h"
 
@@ -12,6 +13,8 @@ namespace rempart::cli {
 struct ExceptionArguments {
   enum class Action : std::uint8_t { kAdd, kList, kRemove } action = Action::kList;
   std::string region, name, rule, ns, workload, reason;
+  std::string binding{}, subject{};  // instead of a rule
+  std::vector<std::string> checks{};
   Duration duration{};
   std::string format = "table";
   bool dry_run = false;

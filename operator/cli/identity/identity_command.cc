@@ -7,11 +7,13 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/api/gate_object.h"
 #include "operator/api/identity.h"
 #include "operator/api/names.h"
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
 #include "operator/cli/enforce/enforce_command.h"
+#include "operator/cli/identity/denied_writers.h"
 #include "operator/cli/identity/server_settings.h"
 #include "operator/cli/rules/policies_command.h"
 #include "operator/cli/rules/region_file.h"
@@ -25,6 +27,7 @@ namespace {
 
 using Identity = api::RegionRules::Identity;
 using Action = IdentityArguments::Action;
+using Proof = api::RegionRules::Issuer::Proof;
 
 constexpr std::size_t kMaxShownLogin = 512;
 
@@ -74,13 +77,22 @@ CommandResult PrintServerSettings(const IdentityArguments& arguments, std::vecto
   if (!text) return Unusable(text.error().message);
   CommandResult result{*text};
   for (const auto& issuer : issuers) {
-    if (!issuer.require.empty()) continue;
-    result.error += fmt::format("note: the ID tokens of {} must have a jti claim.\n", issuer.name);
-    if (claims.empty())
+    if (issuer.proof == Proof::kTokenId || !arguments.provider.empty())
+      result.error += fmt::format("note: the ID tokens of {} must have a jti claim.\n", issuer.name);
+    if (issuer.require.empty() && claims.empty())
       result.error +=
           fmt::format("warning: MFA is not required for {}: add --required-claim acr=VALUE.\n", issuer.name);
   }
   return result;
+}
+
+std::string DescribeNeeds(const api::RegionRules::Issuer& issuer) {
+  const std::string required = api::RequirementText(issuer), and_required = required.empty() ? "" : " and " + required;
+  if (issuer.proof == Proof::kIssuerClaim) return fmt::format("the extra {}{}", api::kIssuerExtra, and_required);
+  if (issuer.proof == Proof::kAny && !required.empty()) return required;
+  if (issuer.proof == Proof::kAny && !issuer.url.empty())
+    return fmt::format("a token with a jti claim, or the extra {}", api::kIssuerExtra);
+  return "a token with a jti claim" + and_required;
 }
 
 std::string WhyDenied(const Identity& identity, const Json& user) {
@@ -90,8 +102,7 @@ std::string WhyDenied(const Identity& identity, const Json& user) {
     return "the service account is impersonated, or its token is from a Secret";
   if (issuer == nullptr) return "the name has no issuer's prefix, and is not in spec.access.identity.except";
   const std::string extras = Printable(CompactJson(ValueAt(user, {"extra"})), kMaxShownLogin);
-  return fmt::format("the issuer {} needs {}{}, and the login's extras are {}", issuer->name,
-                     issuer->require.empty() ? "a token with a jti claim" : api::RequirementText(*issuer),
+  return fmt::format("the issuer {} needs {}{}, and the login's extras are {}", issuer->name, DescribeNeeds(*issuer),
                      issuer->url.empty() ? "" : " from " + issuer->url, extras);
 }
 
@@ -120,13 +131,46 @@ CommandResult CheckOwnLogin(const IdentityRegion& read, kube::Api& api) {
   return result;
 }
 
+// For people who cannot read the region: a policy answers a dry run with warnings, in every mode.
+CommandResult TryOwnLogin(const IdentityArguments& arguments, kube::Api& api) {
+  const auto review = kube::ReviewSelf(api, {});
+  if (!review && review.error().reason == "Unauthorized")
+    return Refused("the API server rejects your login. It may have expired, or lack MFA: log in again");
+  if (!review) return Unusable(review.error());
+  const Json& user = ValueAt(*review, {"status", "userInfo"});
+  const std::string name = Printable(MemberText(user, "username"), kMaxShownLogin),
+                    ns = Printable(arguments.ns, kMaxShownLogin);
+  const Json probe = {{"apiVersion", "v1"}, {"kind", "ConfigMap"}, {"metadata", {{"name", api::kLoginCheckName}}}};
+  const auto reply = api.Create(api::kConfigMaps, arguments.ns, probe.dump(), {}, "dryRun=All");
+  const std::string answer = reply ? fmt::format("{}", fmt::join(reply->warnings, "\n")) : reply.error().message;
+  if (answer.contains(rules::kLoginRule))
+    return {"",
+            fmt::format(
+                "warning: in Enforce, you ({}) are locked out of writes and exec in namespace {} ({}). Log in again "
+                "with MFA, or show this to an admin: the login's extras are {}.\n",
+                name, ns, rules::kLoginRule, Printable(CompactJson(ValueAt(user, {"extra"})), kMaxShownLogin)),
+            1};
+  if (!reply)
+    return Unusable(fmt::format("cannot try your login in namespace {}: choose one of yours with -n: {}", ns, answer));
+  const bool is_of_region =
+      arguments.region.empty() || answer.contains("'" + api::GateObjectName(arguments.region, "identitycheck"));
+  if (!answer.contains(api::kLoginCheckAnswer) || !is_of_region)
+    return Unusable(fmt::format("no identity rules{} apply in namespace {}: choose another with -n",
+                                arguments.region.empty() ? "" : " of region " + arguments.region, ns));
+  return {fmt::format("The identity rules of namespace {} admit your login as {}.\n", ns, name)};
+}
+
 CommandResult EnforceIdentity(const IdentityArguments& arguments, const IdentityRegion& read, kube::Api& api) {
   CommandResult result = CheckOwnLogin(read, api);
   if (result.exit_code == 2) return result;
   const auto refuse = [&](const std::string& why) {
     return CommandResult{result.output, result.error + "The region is unchanged. " + why, 1};
   };
+  const DeniedWriters denied = FindDeniedWriters(api, read.object);
+  result.output += denied.text;
   if (result.exit_code == 1 && !arguments.yes) return refuse("Log in as it requires, or confirm with --yes.\n");
+  if (denied.needs_confirmation && !arguments.yes)
+    return refuse("Add those that must keep working to spec.access.identity.except, or confirm with --yes.\n");
   const Json patch = {{"spec", {{"access", {{"identity", {{"enforcement", "Enforce"}}}}}}}};
   const auto conflict = FindGitConflict(read.object, patch);
   if (conflict && conflict->syncs) return refuse(conflict->message);
@@ -154,7 +198,7 @@ CLI::App* AddIdentityCommand(CLI::App& app, IdentityArguments& arguments) {
       "  kubectl rempart identity check france\n"
       "  kubectl rempart identity enforce france\n"
       "\n"
-      "Exit status: 0 on success, 1 if your login would be denied, 2 on an error.");
+      "Exit status: 0 on success, 1 if you or others would be denied, 2 on an error.");
   const auto add = [&](const char* name, const char* purpose, Action action) {
     auto* command = identity->add_subcommand(name, purpose);
     command->callback([&arguments, action] { arguments.action = action; });
@@ -173,25 +217,32 @@ CLI::App* AddIdentityCommand(CLI::App& app, IdentityArguments& arguments) {
       ->allow_extra_args(false);
   config->add_flag("--mappings-only", arguments.mappings_only,
                    "Pass the claims to admission, but reject no login that lacks MFA");
-  add("check", "Say whether the identity rules admit your login", Action::kCheck);
+  AddNamespaceFlag(*add("check", "Say whether the identity rules admit your login", Action::kCheck), arguments.ns,
+                   "Where to try the login without REGION, or if you cannot read it; default: the context's namespace");
   auto* enforce =
-      add("enforce", "Switch the identity rules to Enforce, unless that would lock you out", Action::kEnforce);
-  AddDryRunFlag(*enforce, arguments.dry_run, "Check your login, and change nothing");
-  enforce->add_flag("-y,--yes", arguments.yes, "Switch even if your own login would be denied");
+      add("enforce", "List who would be denied, and switch the identity rules to Enforce", Action::kEnforce);
+  AddDryRunFlag(*enforce, arguments.dry_run, "Check your login, list who would be denied, and change nothing");
+  enforce->add_flag("-y,--yes", arguments.yes, "Switch even if you or others would be denied");
   return identity;
 }
 
 CommandResult RunIdentity(const IdentityArguments& arguments, const std::function<Result<kube::Api*>()>& connect) {
-  if (arguments.region.empty() == arguments.file.empty()) return Unusable("give either REGION or -f FILE");
+  const bool may_try = arguments.action == Action::kCheck && arguments.file.empty();
+  if (arguments.region.empty() == arguments.file.empty() && !may_try) return Unusable("give either REGION or -f FILE");
   const bool is_offline = arguments.action == Action::kConfig && !arguments.file.empty();
   const auto api = is_offline ? Result<kube::Api*>(nullptr) : connect();
-  const auto read = api ? ReadIdentityRegion(arguments, *api) : Fail(api.error());
+  if (!api) return Unusable(api.error());
+  if (may_try && arguments.region.empty()) return TryOwnLogin(arguments, **api);
+  const auto read = ReadIdentityRegion(arguments, *api);
+  if (may_try && !read && read.error().kind == ErrorKind::kDenied) return TryOwnLogin(arguments, **api);
   if (!read) return Unusable(read.error().message);
   if (arguments.action == Action::kConfig) return PrintServerSettings(arguments, read->identity.issuers);
   return arguments.action == Action::kCheck ? CheckOwnLogin(*read, **api) : EnforceIdentity(arguments, *read, **api);
 }
 
-CommandResult RunIdentityCommand(const IdentityArguments& arguments, CommandContext& context) {
+CommandResult RunIdentityCommand(IdentityArguments arguments, CommandContext& context) {
+  // The context's namespace is known once the kubeconfig is read.
+  if (arguments.action == Action::kCheck && context.Connect()) arguments.ns = context.Namespace(arguments.ns);
   return RunIdentity(arguments, [&] { return context.Connect(); });
 }
 

@@ -21,14 +21,15 @@ struct IdentityArguments {
   enum class Action : std::uint8_t { kConfig, kCheck, kEnforce } action = Action::kCheck;
   std::string region, file;  // one of them
   std::string provider, issuer;
+  std::string ns{};                          // where `check` tries the login if the region cannot be read
   std::vector<std::string> required_claims;  // CLAIM=VALUE
   bool mappings_only = false, yes = false, dry_run = false;
 };
 CLI::App* AddIdentityCommand(CLI::App& app, IdentityArguments& arguments);
 
-// Calls `connect` at most once, and not for the settings of a file. Exit code 1: the caller's login would be denied, or
+// Calls `connect` at most once, and not for the settings of a file. Exit code 1: somebody would be denied, or
 // a sync would revert the switch. 2: an error.
 CommandResult RunIdentity(const IdentityArguments& arguments, const std::function<Result<kube::Api*>()>& connect);
-CommandResult RunIdentityCommand(const IdentityArguments& arguments, CommandContext& context);
+CommandResult RunIdentityCommand(IdentityArguments arguments, CommandContext& context);
 
 }  // namespace rempart::cli

@@ -22,12 +22,25 @@ Status RequireUrl(const Issuer& issuer) {
       Error::Invalid(fmt::format("the issuer {} has no url: set it in spec.access.identity.issuers", issuer.name)));
 }
 
+// An extra must be a string or a list of strings. The standard claims are; others may be booleans or numbers.
+std::string ExtraExpression(const std::string& key) {
+  const std::string claim = fmt::format("claims[?{}].orValue(\"\")", rules::CelText(key.substr(key.find('/') + 1)));
+  if (key == api::kIssuerExtra || key == api::kMethodsExtra || key == api::kLevelExtra) return claim;
+  return fmt::format("type({0}) == bool || type({0}) == double ? dyn(string({0})) : {0}", "dyn(" + claim + ")");
+}
+
+// A requiredValue matches only a string.
+OrderedJson ClaimRule(const std::string& claim, const std::string& value) {
+  if (value != "true" && value != "false") return {{"claim", claim}, {"requiredValue", value}};
+  return {{"expression", fmt::format("string(claims[?{}].orValue(\"\")) == \"{}\"", rules::CelText(claim), value)},
+          {"message", fmt::format("the claim {} must be {}", claim, value)}};
+}
+
 Result<OrderedJson> JwtAuthenticator(const Issuer& issuer, const RequiredClaims& claims) {
   if (const Status has_url = RequireUrl(issuer); !has_url) return Fail(has_url.error());
   OrderedJson jwt;
   jwt["issuer"] = {{"url", issuer.url}, {"audiences", OrderedJson::array({issuer.client_id})}};
-  for (const auto& [claim, value] : claims)
-    jwt["claimValidationRules"].push_back({{"claim", claim}, {"requiredValue", value}});
+  for (const auto& [claim, value] : claims) jwt["claimValidationRules"].push_back(ClaimRule(claim, value));
   jwt["claimMappings"] = {{"username", {{"claim", issuer.username_claim}, {"prefix", issuer.username_prefix}}},
                           {"groups", {{"claim", issuer.groups_claim}, {"prefix", issuer.username_prefix}}}};
   std::set<std::string> keys = {api::kIssuerExtra, api::kMethodsExtra, api::kLevelExtra};
@@ -42,9 +55,7 @@ Result<OrderedJson> JwtAuthenticator(const Issuer& issuer, const RequiredClaims&
          {"message", fmt::format("the login needs {} to be one of: {}", key, fmt::join(values, ", "))}});
   }
   for (const std::string& key : keys)
-    jwt["claimMappings"]["extra"].push_back(
-        {{"key", key},
-         {"valueExpression", fmt::format("claims[?{}].orValue(\"\")", rules::CelText(key.substr(key.find('/') + 1)))}});
+    jwt["claimMappings"]["extra"].push_back({{"key", key}, {"valueExpression", ExtraExpression(key)}});
   return jwt;
 }
 
@@ -143,6 +154,10 @@ Result<std::string> ManagedSettings(const std::string& provider, const Issuer& i
         "{} passes no claims to admission, so no login could meet the `require` of the issuer {}: remove it, and give "
         "--required-claim acr=VALUE instead",
         provider, issuer.name)));
+  if (issuer.proof == Issuer::Proof::kIssuerClaim)
+    return Fail(Error::Invalid(
+        fmt::format("{} passes no claims to admission, so no login could meet the `proof` of the issuer {}: remove it",
+                    provider, issuer.name)));
   if (provider == "ovhcloud") return OvhcloudResource(issuer, claims);
   return provider == "scaleway" ? ScalewayCommand(issuer, claims) : EksCommand(issuer, claims);
 }

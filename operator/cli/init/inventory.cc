@@ -1,9 +1,12 @@
 #include "operator/cli/init/inventory.h"
 
 #include <functional>
+#include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 
+#include "operator/checks/facts/access_classes.h"
+#include "operator/checks/facts/fact_reader.h"
 #include "operator/cli/fix/image_resolver.h"
 #include "operator/rules/rule.h"
 #include "src/kube/list.h"
@@ -106,6 +109,10 @@ Result<ClusterInventory> ReadInventory(kube::Api& api) {
     if (listed.error().kind != ErrorKind::kDenied) return Fail(std::move(listed.error()));
     inventory.unread.emplace_back(resource.plural);
   }
+  checks::Facts facts;
+  checks::FactReader(api, facts).ReadAccess();
+  if (checks::IsRbacComplete(facts))
+    inventory.reviewed_access = checks::ProposeReviewed(checks::ViewRegion(Json(), facts), 2);
   return inventory;
 }
 

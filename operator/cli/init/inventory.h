@@ -31,6 +31,7 @@ struct ClusterInventory {
   std::set<std::string> load_balancer_annotations;  // in use, or written by that cloud's controller
   std::vector<OnDemandPod> on_demand_pods;
   std::vector<std::string> unrestricted_namespaces;  // their label has a Pod Security level below restricted
+  std::string reviewed_access;                       // see checks::ProposeReviewed; "" if RBAC cannot be listed
   std::vector<std::string> unread;                   // resources that the user may not list
 };
 

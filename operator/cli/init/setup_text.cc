@@ -156,6 +156,16 @@ std::string NetworkText(const ClusterInventory& inventory) {
          "[{cidr: 10.0.0.0/8}]\n";
 }
 
+std::string AccessText(const ClusterInventory& inventory) {
+  const std::string about = "# Who may change the region, and who may exec into its pods. Unset, RBAC alone decides.\n";
+  if (inventory.reviewed_access.empty())
+    return about + "# access: {admins: [\"group:region-admins\"], exec: [nobody]}\n";
+  return "access:\n  " + about +
+         "  # admins: [\"group:region-admins\"]\n  # exec: [nobody]\n"
+         "  # RBAC lets these reach tenants' data today. Remove each one that must not, and remove its binding too.\n" +
+         inventory.reviewed_access;
+}
+
 // `enforcement` stays unset, so that neither Helm nor server-side apply owns the field that `enforce` changes.
 std::string RegionSpec(const Setup& setup, const ClusterInventory& inventory) {
   return HostingText(setup.hosting) +
@@ -165,9 +175,7 @@ std::string RegionSpec(const Setup& setup, const ClusterInventory& inventory) {
              setup.region) +
          "# The Pod Security level of the region's namespaces: Restricted, Baseline or Unmanaged.\npodSecurity: "
          "Restricted\n" +
-         ImagesText(setup, inventory) + StorageText(inventory) + NetworkText(inventory) +
-         "# Who may change the region, and who may exec into its pods. Unset, RBAC alone decides.\n"
-         "# access: {admins: [\"group:region-admins\"], exec: [nobody]}\n";
+         ImagesText(setup, inventory) + StorageText(inventory) + NetworkText(inventory) + AccessText(inventory);
 }
 
 std::string KeyEntry(const NamedKey& key) {

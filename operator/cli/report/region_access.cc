@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <tuple>
 #include <utility>
@@ -10,7 +11,7 @@
 #include "operator/api/identity.h"
 #include "operator/api/names.h"
 #include "operator/api/support_access.h"
-#include "operator/checks/facts/standing_access.h"
+#include "operator/checks/facts/access_classes.h"
 #include "operator/checks/facts/subject_login.h"
 #include "src/base/printable.h"
 
@@ -56,7 +57,26 @@ void WriteSupport(const checks::RegionView& region, WallTime now, ReportPage& pa
   WriteSupportRequests(std::move(requests), now, page);
 }
 
-void WriteRbac(const checks::RegionView& region, ReportPage& page) {
+std::string ClassText(checks::AccessClass kind, const ReportPage& page) {
+  const std::array texts = {
+      std::string("Kubernetes"), std::string("Rempart"), page.Say("declared admin", "administrateur déclaré"),
+      page.Say("accepted controller", "contrôleur accepté"), page.Say("UNEXPLAINED", "INEXPLIQUÉ")};
+  return texts.at(std::min(static_cast<std::size_t>(kind), texts.size() - 1));
+}
+
+// Says why each subject may reach a namespace from outside it.
+std::map<const access::RbacSubject*, std::string> ExplainAccess(const checks::RegionView& region, WallTime now,
+                                                                const ReportPage& page) {
+  std::map<const access::RbacSubject*, std::string> texts;
+  for (const checks::ClassifiedAccess& one : checks::ClassifyAccess(region)) {
+    std::string& text = texts[one.finding.subject] = ClassText(one.kind, page);
+    for (const api::AcceptedFinding& exception : region.spec.accepted)
+      if (now < exception.until && Accepts(exception, one.finding, region)) text = "exception " + exception.name;
+  }
+  return texts;
+}
+
+void WriteRbac(const checks::RegionView& region, WallTime now, ReportPage& page) {
   if (!IsRbacComplete(*region.facts) || !region.facts->WasRead(api::kNamespaces))
     page.Text(page.Say("Incomplete: roles, bindings or namespaces could not be listed.",
                        "Incomplet : des rôles, des liaisons ou des espaces de noms n'ont pas pu être listés."));
@@ -66,10 +86,11 @@ void WriteRbac(const checks::RegionView& region, ReportPage& page) {
   std::vector<Row> cluster_wide, namespaced;
   std::map<std::string, std::size_t> rows_of;
   std::size_t omitted = 0, controllers = 0, support = 0;
+  auto explained = ExplainAccess(region, now, page);
   for (const access::Grant& grant : review.grants) {
-    if (!ReachesRegion(grant, region)) continue;
     const access::RbacBinding& binding = grant.binding;
     for (const access::RbacSubject& subject : binding.subjects) {
+      if (!ReachesRegion(grant, region) && !explained.contains(&subject)) continue;
       if (access::IsBuiltInController(binding, subject)) {
         ++controllers;
       } else if (IsSupportGrant(grant, subject, region)) {
@@ -79,16 +100,18 @@ void WriteRbac(const checks::RegionView& region, ReportPage& page) {
       } else {
         Row row{checks::SubjectText(subject), AccessText(grant, review, page), checks::BindingText(binding)};
         if (identity) row.push_back(checks::LoginText(checks::LoginOf(subject, *identity), page.language()));
+        row.push_back(explained[&subject]);
         (binding.ns.empty() ? cluster_wide : namespaced).push_back(std::move(row));
       }
     }
   }
   Row head{page.Say("Subject", "Sujet"), page.Say("Access", "Accès"), page.Say("Through", "Par")};
   if (identity) head.push_back(page.Say("Issuer", "Émetteur"));
+  head.push_back(page.Say("Explained as", "Expliqué comme"));
   page.Text(page.Say("In all namespaces:", "Dans tous les espaces de noms :"));
   page.Table(head, cluster_wide);
-  page.Text(page.Say("In one of the region's namespaces, kube-system or {}:",
-                     "Dans un espace de noms de la région, kube-system ou {} :",
+  page.Text(page.Say("In one of the region's namespaces, a controller's, kube-system or {}:",
+                     "Dans un espace de noms de la région, celui d'un contrôleur, kube-system ou {} :",
                      Printable(region.operator_namespace, checks::kMaxRbacName)));
   page.Table(head, namespaced, omitted);
   page.Note(page.Say(
@@ -153,7 +176,7 @@ void WriteAccess(const checks::RegionView& region, const std::string& id, WallTi
   WriteSupport(region, now, page);
   if (const auto& identity = region.spec.rules.access.identity) WriteIssuers(*identity, page);
   page.Section(page.Say("Standing access through RBAC", "Accès permanents par RBAC"));
-  WriteRbac(region, page);
+  WriteRbac(region, now, page);
 }
 
 }  // namespace rempart::cli

@@ -262,21 +262,23 @@ void WriteChecks(const checks::Verdicts& verdicts, ReportPage& page) {
     std::string evidence = verdict.message();
     if (!verdict.left_out().empty()) evidence += " " + ReferToCaveats(verdict.left_out(), verdicts, page);
     rows.push_back({std::string(check->id), results.at(static_cast<std::size_t>(verdict.result())),
-                    page.Say("{0}", "{1}", check->claim, check->french_claim), evidence,
+                    ReportTime(verdict.since()), page.Say("{0}", "{1}", check->claim, check->french_claim), evidence,
                     ReportTime(verdict.observed())});
   }
-  page.Table({page.Say("Check", "Contrôle"), page.Say("Result", "Résultat"), page.Say("Claim", "Affirmation"),
-              page.Say("Evidence", "Preuve"), page.Say("Oldest observation", "Observation la plus ancienne")},
+  page.Table({page.Say("Check", "Contrôle"), page.Say("Result", "Résultat"), page.Say("Since", "Depuis"),
+              page.Say("Claim", "Affirmation"), page.Say("Evidence", "Preuve"),
+              page.Say("Oldest observation", "Observation la plus ancienne")},
              rows);
 }
 
 void WritePromises(const checks::Verdicts& verdicts, ReportPage& page) {
-  {
-    const auto cards = page.Open("div", {{"class", "promises"}});
-    WritePromise(page.Say("Data residency", "Localisation des données"), "placement", verdicts, page);
-    WritePromise(page.Say("Local keys", "Clés locales"), "local-keys", verdicts, page);
-    WritePromise(page.Say("Staged updates", "Mises à jour par étapes"), "staged-updates", verdicts, page);
-  }
+  const auto cards = page.Open("div", {{"class", "promises"}});
+  WritePromise(page.Say("Data residency", "Localisation des données"), "placement", verdicts, page);
+  WritePromise(page.Say("Local keys", "Clés locales"), "local-keys", verdicts, page);
+  WritePromise(page.Say("Staged updates", "Mises à jour par étapes"), "staged-updates", verdicts, page);
+}
+
+void WriteCaveats(const checks::Verdicts& verdicts, ReportPage& page) {
   const std::vector<std::string> caveats = CaveatsOf(verdicts);
   if (caveats.empty()) return;
   page.Element("h4", page.Say("Caveats", "Réserves"));

@@ -11,6 +11,7 @@ namespace rempart::cli {
 
 void WriteRegionVerdict(const checks::RegionView& region, const checks::Verdicts& verdicts, ReportPage& page);
 void WritePromises(const checks::Verdicts& verdicts, ReportPage& page);
+void WriteCaveats(const checks::Verdicts& verdicts, ReportPage& page);
 // `id` is the heading's.
 void WriteClauses(const checks::RegionView& region, const checks::Verdicts& verdicts, const std::string& id,
                   ReportPage& page);

@@ -3,11 +3,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "operator/api/names.h"
 #include "operator/checks/facts/encryption_text.h"
+#include "operator/cli/report/history_section.h"
 #include "operator/cli/report/platform.h"
 #include "operator/cli/report/region_access.h"
 #include "operator/cli/report/region_map.h"
@@ -37,6 +39,7 @@ class Writer {
     if (regions_.empty())
       page_.Text(Say("The cluster has no SovereignRegion.", "Le cluster n'a aucune SovereignRegion."));
     for (const checks::RegionView& region : regions_) Results(region);
+    DeletedRegions();
     WriteReleases(facts_, page_);
     Secrets();
     for (const checks::RegionView& region : regions_) Details(region);
@@ -69,6 +72,7 @@ class Writer {
     for (const checks::RegionView& region : regions_) {
       const std::string& name = region.status.name;
       link(TitleOf(region), "region-" + name);
+      if (HasHistory()) link(prefix(region) + Say("History", "Historique"), "history-" + name);
       link(prefix(region) + "SecNumCloud", "clauses-" + name);
       link(prefix(region) + Say("Access", "Accès"), "access-" + name);
     }
@@ -90,13 +94,34 @@ class Writer {
                            "ne le sélectionne.",
                            name, label));
     WritePromises(verdicts, page_);
+    const history::Timeline timeline = TimelineOf(status.name);
+    if (settings_.history != nullptr) WriteTimeline(timeline, *settings_.history, page_);
+    WriteCaveats(verdicts, page_);
     WriteRegionMap(region, page_);
+    if (HasHistory()) WriteEvents(timeline, "history-" + status.name, page_);
     WriteClauses(region, verdicts, "clauses-" + status.name, page_);
     Violations(status);
     WriteExceptions(status, "", settings_.now, page_);
     WritePlatform(region, regions_, page_);
     Sustainability(region);
     WriteAccess(region, "access-" + status.name, settings_.now, page_);
+  }
+
+  bool HasHistory() const { return settings_.history != nullptr && settings_.history->error.empty(); }
+  history::Timeline TimelineOf(const std::string& region) const {
+    if (!HasHistory()) return {};
+    return history::TimelineOf(settings_.history->record, {region, settings_.history->since, settings_.history->until});
+  }
+
+  void DeletedRegions() {
+    if (!HasHistory()) return;
+    for (const std::string& name : settings_.history->record.Regions(settings_.history->since)) {
+      if (std::ranges::count(regions_, name, [](const auto& one) { return one.status.name; }) > 0) continue;
+      page_.Chapter(page_.Say("Region {} (deleted)", "Région {} (supprimée)", name));
+      const history::Timeline timeline = TimelineOf(name);
+      WriteTimeline(timeline, *settings_.history, page_);
+      WriteEvents(timeline, "", page_);
+    }
   }
 
   void Details(const checks::RegionView& region) {

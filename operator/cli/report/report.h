@@ -7,6 +7,7 @@
 
 #include "operator/api/language.h"
 #include "operator/checks/facts/facts.h"
+#include "operator/checks/history/timeline.h"
 #include "operator/cli/manifests/check_output.h"
 #include "operator/cli/report/report_page.h"
 #include "src/base/clock.h"
@@ -16,11 +17,19 @@ namespace rempart::cli {
 
 using Language = api::Language;
 
+// The history that a report shows.
+struct ReportHistory {
+  history::Record record;
+  std::string error{};  // why it could not be read
+  WallTime since{}, until{};
+};
+
 struct ReportSettings {
   Language language = Language::kEnglish;
   std::vector<RuleText> rules;  // in that language
   std::string tool_version;
   WallTime now{};
+  const ReportHistory* history = nullptr;
 };
 
 // One self-contained HTML document: no script, nothing that is loaded from elsewhere.

@@ -18,20 +18,25 @@ class App;
 namespace rempart::cli {
 
 struct ReportArguments {
-  std::string file;      // "-" for standard output; "" for none
-  std::string language;  // "en", "fr", or "": the regions'
-  std::string evidence;  // a folder; "" for none
-  std::string ns{};      // of a tenant's report; "" for the cluster's
+  std::string file;              // "-" for standard output; "" for none
+  std::string language;          // "en", "fr", or "": the regions'
+  std::string evidence;          // a folder; "" for none
+  std::string ns{};              // of a tenant's report; "" for the cluster's
+  std::string since{}, until{};  // of the history: a time, a date, or how long ago; "" for the default
+  std::string format = "html";
+  std::string operator_namespace{};  // "" for the one in the regions' status
 };
 CLI::App* AddReportCommand(CLI::App& app, ReportArguments& arguments);
 
 struct ReportDeps {
   std::function<Result<checks::Facts>()> facts;
+  std::function<Result<history::Record>(const std::string& operator_namespace)> history;  // may be empty
   std::function<std::vector<RuleText>(Language)> rules;
   std::function<Status(const std::string& file, std::string_view text)> write;
   // For --evidence: CheckEvidenceTarget and CollectEvidence of operator/cli/verify/collect.h.
   std::function<Status(const std::string& folder, const std::string& html_file)> check_folder;
-  std::function<CommandResult(const std::string& folder, std::string_view page)> collect;
+  std::function<CommandResult(const std::string& folder, std::string_view page, const std::string& operator_namespace)>
+      collect;
   std::string tool_version;
   WallTime now{};
 };

@@ -32,6 +32,12 @@ th, td { padding: .3rem .8rem .3rem 0; border-bottom: 1px solid var(--line); ver
 .title { display: flex; flex-wrap: wrap; justify-content: space-between; align-items: baseline; gap: .3rem .8rem; }
 .clauses td:first-child { font-weight: 600; width: 7.5rem; } .clauses td:nth-child(2) { width: 26%; }
 
+.tracks { display: grid; grid-template-columns: 10rem 1fr; gap: .3rem .8rem; margin-bottom: 1.2rem; break-inside: avoid; } .tracks p { margin: 0; }
+.track { display: flex; height: 1.1rem; margin-top: .2rem; border-radius: 3px; overflow: hidden; background: var(--panel); }
+.track i { background: var(--tone); } .track .shown { opacity: .75; } .track .not-shown { --tone: #e3b341; } .track .not-covered { background: var(--line); } .track .violated { min-width: 3px; }
+.track .unobserved { background: repeating-linear-gradient(90deg, var(--faint) 0 1px, var(--paper) 1px 4px); }
+.track .intermittent { background: repeating-linear-gradient(135deg, var(--tone) 0 3px, var(--fill) 3px 6px); }
+
 .map { table-layout: fixed; border-collapse: separate; border-spacing: 6px 0; }
 .map th, .map td { border: 0; padding: .15rem .5rem; min-width: 0; overflow-wrap: anywhere; } .map th { color: var(--ink); }
 .map td, .map thead th + th { background: var(--panel); } .map tr > :first-child { width: 10rem; padding-left: 0; }
@@ -53,7 +59,7 @@ th, td { padding: .3rem .8rem .3rem 0; border-bottom: 1px solid var(--line); ver
 .timeline li::before { content: ""; position: absolute; top: -7px; left: 0; width: 12px; height: 12px; border-radius: 50%; background: var(--tone, var(--faint)); }
 .timeline .approval { --tone: var(--in); } .timeline .approval::before { border-radius: 2px; rotate: 45deg; } .timeline b { color: var(--tone); }
 
-@media screen and (max-width: 44rem) { dl, .promises { grid-template-columns: 1fr; } dd { margin-bottom: .4rem; } .clauses { min-width: 40rem; }
+@media screen and (max-width: 44rem) { dl, .promises, .tracks { grid-template-columns: 1fr; } dd { margin-bottom: .4rem; } .clauses { min-width: 40rem; }
   .map { border-spacing: 2px 0; font-size: .75rem; } .map tr > :first-child { width: 5.5rem; } .node { min-width: 7px; min-height: 7px; } }
 @media print {
   :root { color-scheme: light; font-size: 11px; } body { font-size: 1rem; margin: 0; max-width: none; padding: 0; } nav, summary { display: none; }

@@ -61,14 +61,15 @@ void WriteExceptions(const checks::RegionStatus& region, const std::string& ns, 
   std::vector<Row> rows;
   for (const checks::RegionStatus::Exception& one : region.exceptions) {
     if (!ns.empty() && one.ns != ns) continue;
-    const std::string objects =
-        fmt::format("{}{}{}", one.count, one.objects.empty() ? "" : ": ", fmt::join(one.objects, ", "));
-    rows.push_back({one.name, one.rule, one.Scope(), one.reason, ReportTime(one.until),
+    const std::string objects = !one.binding.empty() ? one.binding
+                                                     : fmt::format("{}{}{}", one.count, one.objects.empty() ? "" : ": ",
+                                                                   fmt::join(one.objects, ", "));
+    rows.push_back({one.name, one.What(), one.Scope(), one.reason, ReportTime(one.until),
                     one.until > now ? objects : page.Say("ended", "terminée")});
   }
   if (rows.empty()) return;
   page.Section("Exceptions");
-  page.Table({page.Say("Name", "Nom"), page.Say("Waived rule", "Règle levée"), page.Say("For", "Pour"),
+  page.Table({page.Say("Name", "Nom"), page.Say("Rule or check", "Règle ou contrôle"), page.Say("For", "Pour"),
               page.Say("Reason", "Motif"), page.Say("Until", "Jusqu'au"),
               page.Say("Objects that need it", "Objets qui en dépendent")},
              rows);

@@ -8,7 +8,8 @@
 
 #include "operator/api/names.h"
 #include "operator/api/support_access.h"
-#include "operator/checks/context.h"
+#include "operator/checks/checks.h"
+#include "operator/cli/report/history_section.h"
 #include "operator/cli/report/region_access.h"
 #include "operator/cli/report/tables.h"
 #include "operator/cli/status/status.h"
@@ -78,33 +79,81 @@ std::set<std::string> WriteTenantsPods(const std::string& ns, const checks::Fact
   return names;
 }
 
-// The region's status names only the first objects of each rule, as "Pod acme/web".
-void WriteTenantsViolations(const std::string& ns, const checks::Context& in, ReportPage& page) {
-  page.Section(page.Say("Violations", "Infractions"));
+// The operator's results for this tenant alone, at the end of the period.
+void WriteTenantsChecks(const history::Timeline& timeline, ReportPage& page) {
   std::vector<Row> rows;
-  bool is_complete = in.RequireOperator() && in.RequireAudit();
-  std::uint64_t counted = 0;
-  for (const RegionStatus::RuleCount& one : in.status.by_rule) {
-    counted += one.count;
-    is_complete = is_complete && one.objects_in_all.value_or(one.count) <= one.objects.size();
-    for (const std::string& object : one.objects)
-      if (object.substr(object.find(' ') + 1).starts_with(ns + "/")) rows.push_back({one.rule, one.sentence, object});
+  for (const checks::Check& check : checks::AllChecks()) {
+    const auto periods = timeline.checks.find(std::string(check.id));
+    if (periods == timeline.checks.end() || periods->second.empty()) continue;
+    const history::Period& last = periods->second.back();
+    rows.push_back({std::string(check.id), StateText(last.state, page), ReportTime(last.start),
+                    page.Say("{0}", "{1}", check.claim, check.french_claim)});
+  }
+  page.Section(page.Say("Checks, at {}", "Contrôles, au {}", ReportTime(timeline.until)));
+  page.Table({page.Say("Check", "Contrôle"), page.Say("Result", "Résultat"),
+              page.Say("At least since", "Au moins depuis"), page.Say("Claim", "Affirmation")},
+             rows);
+}
+
+void WriteTenantsHistory(const checks::Facts& facts, const ReportHistory& history, ReportPage& page) {
+  if (!history.error.empty()) return WriteTimeline({}, history, page);
+  for (const auto& [region, timeline] : TenantTimelines(facts, history)) {
+    page.Chapter(page.Say("In region {}", "Dans la région {}", region));
+    WriteTimeline(timeline, history, page);
+    WriteTenantsChecks(timeline, page);
+    WriteEvents(timeline, "", page);
+  }
+}
+
+// Without an audit of its own, it has the region's status, which names only the first objects of each rule.
+void WriteTenantsViolations(const std::string& ns, const checks::Context& in, const ReportSettings& settings,
+                            ReportPage& page) {
+  page.Section(page.Say("Violations", "Infractions"));
+  const auto sentence = [&](const std::string& rule) { return SentenceOf(rule, in.status.name, settings.rules); };
+  std::vector<Row> rows;
+  bool is_complete = in.facts.violations || (in.RequireOperator() && in.RequireAudit());
+  if (const auto& audited = in.facts.violations) {
+    for (const checks::ViolationFacts& one : *audited) rows.push_back({one.rule, sentence(one.rule), one.first});
+  } else {
+    std::uint64_t counted = 0;
+    for (const RegionStatus::RuleCount& one : in.status.by_rule) {
+      counted += one.count;
+      is_complete = is_complete && one.objects_in_all.value_or(one.count) <= one.objects.size();
+      for (const std::string& object : one.objects)
+        if (object.substr(object.find(' ') + 1).starts_with(ns + "/")) rows.push_back({one.rule, one.sentence, object});
+    }
+    is_complete = is_complete && counted >= in.status.violations.value_or(0);
   }
   if (!rows.empty())
     page.Table(
         {page.Say("Rule", "Règle"), page.Say("What is wrong", "Ce qui ne va pas"), page.Say("Found in", "Trouvé dans")},
         rows);
-  if (!is_complete || counted < in.status.violations.value_or(0))
+  if (!is_complete)
     page.Text(page.Say("This list may be incomplete. “kubectl rempart check” evaluates exported objects.",
                        "Cette liste peut être incomplète. « kubectl rempart check » évalue des objets exportés."));
   else if (rows.empty())
-    page.Text(page.Say("The audit of {} found none.", "L'audit du {} n'en a trouvé aucune.", in.status.audited_at));
+    page.Text(page.Say("The audit of {} found none.", "L'audit du {} n'en a trouvé aucune.",
+                       in.facts.violations ? FormatTime(in.now) : in.status.audited_at));
   page.Note(page.Say(
       "PersistentVolumes and StorageClasses belong to no namespace, and are not in this list.",
       "Les PersistentVolume et les StorageClass n'ont pas d'espace de noms, et ne sont pas dans cette liste."));
 }
 
 }  // namespace
+
+std::map<std::string, history::Timeline> TenantTimelines(const checks::Facts& facts, const ReportHistory& history) {
+  std::map<std::string, history::Timeline> timelines;
+  // What is older than the namespace is an earlier tenant's.
+  const kube::Meta& ns = facts.namespaces.at(0).meta;
+  const WallTime since = std::max(history.since, ns.created);
+  for (const history::Span& span : history.record.spans)
+    if (span.key.kind == history::kNamespaceSpan && span.key.ns == ns.key.name && span.start <= history.until &&
+        span.end.value_or(WallTime::max()) >= ns.created && since <= history.until &&
+        !timelines.contains(span.key.region))
+      timelines[span.key.region] =
+          history::TimelineOf(history.record, {span.key.region, since, history.until, ns.key.name});
+  return timelines;
+}
 
 std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, const ReportSettings& settings) {
   ReportPage page(settings.language);
@@ -120,7 +169,7 @@ std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, 
   if (region) {
     const checks::Context in(*region, settings.language, settings.now);
     WriteTenantsRegion(in, page);
-    WriteTenantsViolations(ns, in, page);
+    WriteTenantsViolations(ns, in, settings, page);
     WriteExceptions(region->status, ns, settings.now, page);
   } else if (facts.WasRead(api::kRegions)) {
     page.Verdict(false, page.Say("No region governs the namespace.", "Aucune région ne gouverne l'espace de noms."),
@@ -136,6 +185,7 @@ std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, 
     page.Section(page.Say("Support access", "Accès du support"));
     WriteSupportRequests(PointersTo(facts.support), settings.now, page);
   }
+  if (settings.history != nullptr) WriteTenantsHistory(facts, *settings.history, page);
   if (const auto errors = UnreadErrors(facts); !errors.empty()) {
     page.Chapter(page.Say("Not in this report", "Absent de ce rapport"));
     page.Text(page.Say("An admin of the region can run the same command with more RBAC permissions.",

@@ -2,12 +2,16 @@
 // nothing of other tenants, so it has neither the checks' messages nor the region's lists of people. Pure; any thread.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "operator/checks/facts/facts.h"
 #include "operator/cli/report/report.h"
 
 namespace rempart::cli {
+
+// Returns the namespace's part of the history of each region that governed it, by region.
+std::map<std::string, history::Timeline> TenantTimelines(const checks::Facts& facts, const ReportHistory& history);
 
 // `facts` are those of checks::FactReader::ReadNamespace.
 std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, const ReportSettings& settings);

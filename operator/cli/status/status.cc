@@ -3,9 +3,7 @@
 #include <algorithm>
 
 namespace rempart::cli {
-namespace {
 
-// A rule's sentence is about some region: about this one here.
 std::string SentenceOf(const std::string& rule, const std::string& region, const std::vector<RuleText>& rules) {
   constexpr std::string_view kRegion = "<region>";
   const auto found = std::ranges::find(rules, rule, &RuleText::id);
@@ -15,8 +13,6 @@ std::string SentenceOf(const std::string& rule, const std::string& region, const
     sentence.replace(at, kRegion.size(), region);
   return sentence;
 }
-
-}  // namespace
 
 RegionStatus ReadStatus(const Json& object, const std::vector<RuleText>& rules) {
   RegionStatus region = checks::ReadRegionStatus(object);

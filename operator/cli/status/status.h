@@ -25,6 +25,9 @@ using checks::RegionStatus;
 // The verdicts of each region, by its name.
 using RegionVerdicts = std::map<std::string, checks::Verdicts>;
 
+// Returns the rule's sentence for this region; "" for a rule that is not in `rules`.
+std::string SentenceOf(const std::string& rule, const std::string& region, const std::vector<RuleText>& rules);
+
 // Of a SovereignRegion as the API server gives it; any JSON will do. `rules` have the sentences.
 RegionStatus ReadStatus(const Json& region, const std::vector<RuleText>& rules);
 
@@ -43,6 +46,7 @@ std::string StatusYaml(const std::vector<RegionStatus>& regions, const checks::S
 
 // Returns "Deployment acme/web: RP-301 …".
 std::string DescribeDenial(const RegionStatus::DeniedWorkload& denied);
+nlohmann::ordered_json ChecksJson(const checks::Verdicts& verdicts);
 nlohmann::ordered_json ExceptionsJson(const RegionStatus& region);
 
 }  // namespace rempart::cli

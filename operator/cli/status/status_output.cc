@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -106,20 +107,6 @@ void Checks(const checks::Verdicts& verdicts, Lines& page) {
       if (printed.insert(sentence).second) page.Line(std::exchange(label, ""), sentence);
 }
 
-nlohmann::ordered_json ChecksJson(const checks::Verdicts& verdicts) {
-  auto list = nlohmann::ordered_json::array();
-  for (const auto& [check, verdict] : verdicts) {
-    list.push_back({{"check", check->id},
-                    {"claim", check->claim},
-                    {"result", checks::NameOf(verdict.result())},
-                    {"message", verdict.message()},
-                    {"leftOut", verdict.left_out()},
-                    {"observed", nullptr}});
-    if (const auto observed = verdict.observed()) list.back()["observed"] = FormatTime(*observed);
-  }
-  return list;
-}
-
 void Title(const RegionStatus& region, bool stale, Lines& page, WallTime now) {
   std::string text = " ";
   if (!region.country.empty()) text += fmt::format("({}) ", region.country);
@@ -217,7 +204,7 @@ void ExceptionsAndDenials(const RegionStatus& region, Lines& page, WallTime now)
   std::string_view label = "exceptions";
   for (const auto& one : region.exceptions)
     page.Line(std::exchange(label, ""),
-              fmt::format("{}: {} for {}, {} {} ({})", one.name, one.rule, one.Scope(),
+              fmt::format("{}: {} for {}, {} {} ({})", one.name, one.What(), one.Scope(),
                           one.until > now ? "until" : "ended at", FormatTime(one.until), one.reason));
   if (const auto& ending = region.exceptions_ending; ending && ending->status == "True") page.Line("", ending->message);
   label = "denied pods";
@@ -322,9 +309,33 @@ std::string DescribeDenial(const RegionStatus::DeniedWorkload& denied) {
                      denied.message);
 }
 
+nlohmann::ordered_json ChecksJson(const checks::Verdicts& verdicts) {
+  using OrderedJson = nlohmann::ordered_json;
+  constexpr std::size_t kMaxFindings = 1000;
+  const auto time_or_null = [](std::optional<WallTime> time) {
+    return time ? OrderedJson(FormatTime(*time)) : OrderedJson();
+  };
+  auto list = OrderedJson::array();
+  for (const auto& [check, verdict] : verdicts) {
+    auto findings = OrderedJson::array();
+    for (const checks::TenantFinding& one : verdict.findings() | std::views::take(kMaxFindings))
+      findings.push_back({{"namespace", one.ns}, {"message", one.text}});
+    list.push_back({{"check", check->id},
+                    {"claim", check->claim},
+                    {"result", checks::NameOf(verdict.result())},
+                    {"since", time_or_null(verdict.since())},
+                    {"cause", verdict.cause().empty() ? OrderedJson() : OrderedJson(verdict.cause())},
+                    {"message", verdict.message()},
+                    {"findings", std::move(findings)},
+                    {"leftOut", verdict.left_out()},
+                    {"observed", time_or_null(verdict.observed())}});
+  }
+  return list;
+}
+
 nlohmann::ordered_json ExceptionsJson(const RegionStatus& region) {
   auto list = nlohmann::ordered_json::array();
-  for (const auto& one : region.exceptions)
+  for (const auto& one : region.exceptions) {
     list.push_back({{"name", one.name},
                     {"rule", one.rule},
                     {"namespace", one.ns},
@@ -333,6 +344,10 @@ nlohmann::ordered_json ExceptionsJson(const RegionStatus& region) {
                     {"until", FormatTime(one.until)},
                     {"count", one.count},
                     {"objects", one.objects}});
+    if (!one.binding.empty())
+      list.back().update(
+          {{"checks", one.checks}, {"binding", one.binding}, {"subject", one.subject}, {"access", one.access}});
+  }
   return list;
 }
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <initializer_list>
 #include <ranges>
-#include <set>
 #include <string_view>
 #include <vector>
 
@@ -66,23 +65,14 @@ std::string NextCommand(const CheckVerdict& cause, const RegionStatus& region) {
   return "kubectl rempart status " + region.name + " --all";
 }
 
-// Violations first. Checks with the same message have the same cause.
+// Violations first.
 std::vector<const CheckVerdict*> FindCauses(const checks::Verdicts& verdicts) {
-  // Almost every check is unknown without these two.
-  const CheckVerdict* root = nullptr;
-  for (const CheckVerdict& one : verdicts)
-    if (root == nullptr && (one.check->id == "operator" || one.check->id == "region") && one.verdict.needs_attention())
-      root = &one;
   std::vector<const CheckVerdict*> causes;
-  std::set<std::string_view> messages;
   for (const CheckResult result : {CheckResult::kViolated, CheckResult::kUnknown}) {
     for (const CheckVerdict& one : verdicts) {
       // A managed cluster hides its control plane for good.
-      const bool hidden = result == CheckResult::kUnknown &&
-                          ((root != nullptr && root != &one) || one.check->kind == checks::Check::Kind::kControlPlane);
-      const bool repeats = one.verdict.of_rules() && one.check->id != "rules";
-      if (one.verdict.result() == result && !hidden && !repeats && messages.insert(one.verdict.message()).second)
-        causes.push_back(&one);
+      const bool hidden = result == CheckResult::kUnknown && one.check->kind == checks::Check::Kind::kControlPlane;
+      if (one.verdict.result() == result && !hidden && one.verdict.cause().empty()) causes.push_back(&one);
     }
   }
   return causes;
@@ -98,6 +88,7 @@ std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& v
     std::string what = fmt::format(
         "{} {}. {}", Painted(violated ? Ink::kBad : Ink::kStrong, violated ? "VIOLATED:" : "unknown:", page.color),
         cause->check->id, cause->verdict.message());
+    if (const auto since = cause->verdict.since()) what += fmt::format(" Since {}.", FormatTime(*since));
     if (cause->check->id == "namespaces")
       for (const auto& [name, label] : region.mislabelled)
         what += fmt::format(" {} has the label rempart.dev/region={}.", name, label);
@@ -129,7 +120,7 @@ std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdi
     std::vector<std::string> all;
     all.reserve(region.exceptions.size());
     for (const auto& one : region.exceptions)
-      all.push_back(fmt::format("{} for {} until {}", one.rule, one.Scope(), FormatTime(one.until)));
+      all.push_back(fmt::format("{} for {} until {}", one.What(), one.Scope(), FormatTime(one.until)));
     text += SummaryLine("exceptions", checks::Examples(all), page);
   }
   for (const std::string& sentence : checks::VerdictOf(verdicts, "key-service").left_out())

@@ -14,6 +14,7 @@
 #include "operator/api/find_condition.h"
 #include "operator/api/key_destruction.h"
 #include "operator/api/names.h"
+#include "operator/checks/history/store.h"
 #include "operator/cli/verify/folder_writer.h"
 #include "operator/cli/verify/latest_checkpoints.h"
 #include "operator/cli/verify/rejections.h"
@@ -165,12 +166,26 @@ class ObjectCollector {
   std::set<std::string> key_regions_;
 };
 
+// Call it after the checkpoints are collected, so that the history reaches the heads that they name.
+void CollectHistory(kube::Api& api, const std::string& ns, EvidenceWriter& writer) {
+  history::Chain chain;
+  std::size_t segments = 0;
+  const auto add = [&](std::string_view lines) {
+    writer.AddHistoryFile(fmt::format("{}/{:06}.jsonl", kHistoryFolder, ++segments), lines);
+  };
+  const auto head = history::ReadStore(api, ns, chain, add, {});
+  if (!head) return writer.AddNotCollected("history: " + head.error().message);
+  if (segments > 0 || !head->state.empty()) writer.AddHistoryFile(std::string(kHistoryStateFile), head->state);
+  for (const std::string& problem : chain.problems()) writer.AddWarning("the history is damaged: " + problem);
+}
+
 CommandResult SummarizeCollection(const Collection& collection, const EvidenceWriter& writer) {
   std::vector<std::string> counts;
   for (const DocumentKindInfo& info : kDocumentKinds) {
     const std::size_t count = writer.Count(info.kind);
     counts.push_back(fmt::format("{} {}", count, count == 1 ? info.name : info.folder));
   }
+  if (writer.index().files.contains(std::string(kHistoryStateFile))) counts.emplace_back("the history");
   std::string text =
       fmt::format("wrote {}: {} and {}\n", collection.folder, fmt::join(counts, ", "), kEvidenceReportFile);
   if (collection.key) text += "signed the index with the key " + collection.key->public_key().id() + "\n";
@@ -214,6 +229,7 @@ CommandResult CollectEvidence(const Collection& collection, const KeyCommandDeps
     writer.AddNotCollected(fmt::format("checkpoints: the regions {} each have a key service, and only one was asked",
                                        fmt::join(objects.key_regions(), ", ")));
   }
+  if (!collection.operator_namespace.empty()) CollectHistory(deps.api, collection.operator_namespace, writer);
   // These come last, because they can have many warnings, and the index keeps only the first.
   objects.CollectApprovals(cluster, deps.clock.Now());
   objects.CollectAttestations(deps.clock.Now());

@@ -33,6 +33,7 @@ struct Collection {
   std::string_view report_html;
   std::string tool_version;
   std::optional<crypto::PrivateKey> key;  // signs the index
+  std::string operator_namespace{};       // has the history; "" for none
 };
 // Exit code 0: everything was collected. 1: the folder is written, and its index names what is missing. 2: no folder.
 CommandResult CollectEvidence(const Collection& collection, const KeyCommandDeps& deps);

@@ -60,6 +60,7 @@ struct AuditorPolicy {
   std::size_t quorum = 1;                                         // approvers for each release
   WallTime at{};
   std::vector<crypto::NamedKey> collectors;  // not empty: one of them must have signed the index
+  std::vector<std::string> history_heads{};  // NUMBER:HASH; each must be an entry of the history
 
   const std::vector<crypto::NamedKey>& KeysFor(DocumentKind kind) const;
 };

@@ -14,7 +14,8 @@ namespace rempart::cli {
 namespace {
 
 constexpr std::string_view kIndexFormat = "rempart.dev/evidence";
-constexpr int kIndexVersion = 1;
+// Version 2 has the history. An older plugin then asks for an upgrade, instead of calling the folder changed.
+constexpr int kIndexVersion = 2;
 constexpr std::size_t kMaxFileStem = 100;
 
 Result<std::vector<std::string>> ReadIndexMessages(const Json& index, const char* name) {
@@ -54,7 +55,7 @@ std::string CertificateSubject(std::string_view ns, std::string_view key) { retu
 
 std::string EncodeEvidenceIndex(const EvidenceIndex& index) {
   const Json json = {{"format", kIndexFormat},
-                     {"version", kIndexVersion},
+                     {"version", index.files.contains(std::string(kHistoryStateFile)) ? kIndexVersion : 1},
                      {"cluster", index.cluster},
                      {"collectedAt", index.collected_at},
                      {"tool", index.tool},
@@ -80,7 +81,8 @@ Result<EvidenceIndex> DecodeEvidenceIndex(std::string_view text) {
                                         version.dump(), kIndexVersion),
                  .reason = std::string(kLaterEvidenceFormat)});
   }
-  if (version != kIndexVersion) return Fail(Error::Invalid(fmt::format("version: expected {}", kIndexVersion)));
+  if (version != 1 && version != kIndexVersion)
+    return Fail(Error::Invalid(fmt::format("version: expected 1 or {}", kIndexVersion)));
   const Json& files = ValueAt(*json, {"files"});
   if (!files.is_object() || !std::ranges::all_of(files, &Json::is_string))
     return Fail(Error::Invalid("files: expected an object with each file's SHA-256"));

@@ -16,6 +16,7 @@ namespace rempart::cli {
 
 inline constexpr std::string_view kEvidenceIndexFile = "index.json", kEvidenceReportFile = "report.html";
 inline constexpr std::string_view kIndexSignatureFile = "index.dsse.json";
+inline constexpr std::string_view kHistoryFolder = "history", kHistoryStateFile = "history/state.json";
 inline constexpr std::size_t kMaxEvidenceFiles = 200'000;
 inline constexpr std::size_t kMaxEvidenceMessages = 1000;           // in each list of the index
 inline constexpr std::size_t kMaxDocumentBytes = 2 * 1024 * 1024;   // above what the API server stores of an object

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/checks/history/chain.h"
 #include "operator/cli/verify/index_signature.h"
 #include "src/base/read_file.h"
 #include "src/crypto/digest.h"
@@ -71,6 +72,8 @@ class EvidenceFolderReader {
       const auto info = std::ranges::find(kDocumentKinds, name, &DocumentKindInfo::folder);
       if (info != kDocumentKinds.end()) {
         ReadDocuments(*info);
+      } else if (name == kHistoryFolder) {
+        ReadHistory();
       } else if (IsFileManagerData(name)) {
         verdict_.ignored.push_back(name);
       } else if (name != kEvidenceIndexFile && name != kIndexSignatureFile && verdict_.index) {
@@ -140,29 +143,59 @@ class EvidenceFolderReader {
     }
   }
 
-  void ReadDocuments(const DocumentKindInfo& info) {
-    const std::string subfolder(info.folder), path = folder_ + "/" + subfolder;
+  // Returns the paths of its files, sorted.
+  std::vector<std::string> ListSubfolder(const std::string& subfolder) {
+    const std::string path = folder_ + "/" + subfolder;
     std::error_code ignored;
     const auto names = std::filesystem::is_directory(std::filesystem::symlink_status(path, ignored))
                            ? ListEvidenceEntries(path)
                            : Fail(Error::Invalid("is a link or a file, not a folder"));
+    std::vector<std::string> files;
     if (!names) {
       verdict_.problems.push_back({FindingOfReadError(names.error()), subfolder, names.error().message});
       // Its files are not also reported as missing.
       if (verdict_.index)
         std::erase_if(verdict_.index->files, [&](const auto& file) { return file.first.starts_with(subfolder + "/"); });
-      return;
+      return files;
     }
-    for (const std::string& name : *names) {
-      const std::string file = subfolder + "/" + name;
-      if (IsFileManagerData(name)) {
-        verdict_.ignored.push_back(file);
-        continue;
-      }
+    for (const std::string& name : *names)
+      (IsFileManagerData(name) ? verdict_.ignored : files).push_back(subfolder + "/" + name);
+    return files;
+  }
+
+  void ReadDocuments(const DocumentKindInfo& info) {
+    for (const std::string& file : ListSubfolder(std::string(info.folder))) {
       const auto text = ReadListedFile(file, kMaxDocumentBytes);
       verdict_.documents.push_back(text ? CheckDocument(info.kind, file, *text, policy_)
                                         : CheckedDocument{info.kind, file, text.error().finding, text.error().message});
     }
+  }
+
+  void ReadHistory() {
+    CheckedHistory& checked = verdict_.history.emplace();
+    history::Chain chain(
+        {.ended = {}, .entry = [&](const std::string& head) { checked.entries[std::stoull(head)] = head; }});
+    std::string state;
+    for (const std::string& file : ListSubfolder(std::string(kHistoryFolder))) {
+      const auto text = ReadListedFile(file, history::kMaxSegmentBytes);
+      if (!text)
+        verdict_.problems.push_back(text.error());
+      else if (file == kHistoryStateFile)
+        state = *text;
+      else
+        chain.Add(*text);
+    }
+    chain.CompareHead(history::HeadState::Decode(state).head);
+    for (const std::string& problem : chain.problems())
+      verdict_.problems.push_back(
+          {chain.has_later_version() ? Finding::kUnreadable : Finding::kChanged, std::string(kHistoryFolder), problem});
+    for (const WallTime time : chain.restarts())
+      verdict_.problems.push_back(
+          {Finding::kChanged, std::string(kHistoryFolder),
+           fmt::format("the operator found entries changed or removed at {}", FormatTime(time))});
+    checked.head = chain.Head();
+    checked.first = chain.first_time();
+    checked.last = chain.last_time();
   }
 
   const std::string& folder_;

@@ -9,6 +9,8 @@
 #include <tuple>
 #include <utility>
 
+#include "operator/keys/ledger/ledger_line.h"
+
 namespace rempart::cli {
 namespace {
 
@@ -256,9 +258,35 @@ void FindUnusedLedgerKeys(FolderVerdict& verdict, const AuditorPolicy& policy) {
   }
 }
 
+// Anybody can compute the chain again. Only a head that was signed, or saved elsewhere, shows that nobody did.
+void CompareHistoryHeads(FolderVerdict& verdict, const AuditorPolicy& policy) {
+  std::map<std::string, std::string> heads;  // with who names each
+  for (const std::string& head : policy.history_heads) heads.emplace(head, "--history-head");
+  for (const CheckedDocument& document : verdict.documents)
+    if (const auto* claim = ValidClaim<CheckpointClaim>(document);
+        claim != nullptr && !claim->checkpoint.history.empty())
+      heads.emplace(claim->checkpoint.history, document.file);
+  CheckedHistory none;
+  CheckedHistory& history = verdict.history ? *verdict.history : none;
+  const bool is_uncollected = !verdict.history && verdict.index &&
+                              std::ranges::any_of(verdict.index->not_collected,
+                                                  [](const std::string& one) { return one.starts_with("history: "); });
+  for (const auto& [head, source] : heads) {
+    const auto entry = history.entries.find(keys::ParseLedgerHead(head).value_or(keys::LedgerHead()).number);
+    if (entry != history.entries.end() && entry->second == head)
+      history.confirmed = std::max(history.confirmed, entry->first);
+    else if (!is_uncollected)
+      verdict.problems.push_back(
+          {entry == history.entries.end() ? Finding::kMissing : Finding::kChanged, std::string(kHistoryFolder),
+           fmt::format("lacks the entry {}, which {} names: entries were changed or removed, or etcd was restored",
+                       head, source)});
+  }
+  if (!verdict.index_signers.empty() && !history.entries.empty()) history.confirmed = history.entries.rbegin()->first;
+}
+
 // Documents without keys were not checked. Keys without documents mean that the auditor expects more than there is.
 void CompareKindsWithKeys(FolderVerdict& verdict, const AuditorPolicy& policy) {
-  if (verdict.documents.empty())
+  if (verdict.documents.empty() && (!verdict.history || verdict.index_signers.empty()))
     return verdict.problems.push_back({Finding::kNoDocuments, "", "the folder has no signed document"});
   for (const DocumentKindInfo& info : kDocumentKinds) {
     const auto count = std::ranges::count(verdict.documents, info.kind, &CheckedDocument::kind);
@@ -283,6 +311,7 @@ FolderVerdict ConcludeVerdict(FolderVerdict verdict, const AuditorPolicy& policy
   ConfirmCluster(verdict, policy);
   CompareCheckpoints(verdict);
   CompareCertificates(verdict);
+  CompareHistoryHeads(verdict, policy);
   ApplyRejections(verdict);
   CountApprovers(verdict, policy);
   FindUnusedLedgerKeys(verdict, policy);

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,6 +26,13 @@ struct ApprovedRelease {
   std::vector<std::size_t> approvers;  // distinct; indexes into AuditorPolicy::approvers
 };
 
+struct CheckedHistory {
+  std::string head;                                // the last entry, as NUMBER:HASH
+  std::map<std::uint64_t, std::string> entries{};  // the same of each, by number
+  std::optional<WallTime> first{}, last{};         // of the entries
+  std::uint64_t confirmed = 0;                     // the last entry that a signature or --history-head covers
+};
+
 // Its texts come from the folder: print them through TerminalText.
 struct FolderVerdict {
   std::optional<EvidenceIndex> index;      // without its files
@@ -33,6 +42,7 @@ struct FolderVerdict {
   std::vector<EvidenceProblem> problems;
   std::vector<ApprovedRelease> releases;  // the latest to expire first
   std::vector<std::string> warnings;
+  std::optional<CheckedHistory> history;
   keys::LedgerVerdict::Answer answer = keys::LedgerVerdict::Answer::kUnknown;
 };
 

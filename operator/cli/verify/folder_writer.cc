@@ -123,6 +123,12 @@ void EvidenceWriter::AddReport(std::string_view html) {
   index_.files[std::string(kEvidenceReportFile)] = crypto::Sha256Hex(html);
 }
 
+void EvidenceWriter::AddHistoryFile(const std::string& file, std::string_view content) {
+  CreateFolder(fmt::format("{}/{}", folder_, kHistoryFolder));
+  CreateFile(file, content);
+  index_.files[file] = crypto::Sha256Hex(content);
+}
+
 void EvidenceWriter::AddNotCollected(std::string_view message) { AddIndexMessage(index_.not_collected, message); }
 
 void EvidenceWriter::AddWarning(std::string_view message) { AddIndexMessage(index_.warnings, message); }

@@ -36,6 +36,8 @@ class EvidenceWriter {
                           std::string_view subject = {});
   void MarkRejected(const std::string& file, std::string_view reason);
   void AddReport(std::string_view html);
+  // `file` is below kHistoryFolder.
+  void AddHistoryFile(const std::string& file, std::string_view content);
   void AddNotCollected(std::string_view message);
   void AddWarning(std::string_view message);
   // Signs the index, if there is a key.

@@ -16,6 +16,7 @@
 #include "operator/cli/verify/folder_reader.h"
 #include "operator/cli/verify/folder_writer.h"
 #include "operator/cli/verify/verify_output.h"
+#include "operator/keys/ledger/ledger_line.h"
 
 namespace rempart::cli {
 namespace {
@@ -31,6 +32,12 @@ Result<AuditorPolicy> ReadAuditorPolicy(const VerifyArguments& arguments, WallTi
   if (!ledgers) return Fail(std::move(ledgers).error());
   auto collectors = ReadPublicKeys("--index-key", arguments.index_keys);
   if (!collectors) return Fail(std::move(collectors).error());
+  std::vector<std::string> heads;
+  for (const std::string& text : arguments.history_heads) {
+    const auto head = keys::ParseLedgerHead(text);
+    if (!head) return Fail(Error::Invalid("--history-head: give NUMBER:HASH, as an earlier `verify` printed it"));
+    heads.push_back(keys::ToText(*head));
+  }
   return AuditorPolicy{*std::move(authorities),
                        *std::move(approvers),
                        *std::move(ledgers),
@@ -38,7 +45,8 @@ Result<AuditorPolicy> ReadAuditorPolicy(const VerifyArguments& arguments, WallTi
                        arguments.threshold,
                        arguments.quorum,
                        *at,
-                       *std::move(collectors)};
+                       *std::move(collectors),
+                       std::move(heads)};
 }
 
 std::vector<std::string> WarnAboutKeys(const AuditorPolicy& policy, const std::string& folder) {
@@ -108,6 +116,8 @@ CLI::App* AddVerifyCommand(CLI::App& app, VerifyArguments& arguments) {
   add_repeatable("--index-key", arguments.index_keys, "Public key of the collector; requires a signed index");
   add_repeatable("--cluster", arguments.clusters,
                  "UID of the cluster's namespace kube-system; can be repeated; default: as in the folder's index");
+  add_repeatable("--history-head", arguments.history_heads,
+                 "NUMBER:HASH of an entry that the history must have, from an earlier audit; can be repeated");
   verify->add_option("--threshold", arguments.threshold, "Authorities that must have signed each attestation")
       ->capture_default_str()
       ->check(CLI::Range(1, 16))

@@ -21,6 +21,7 @@ struct VerifyArguments {
   std::vector<std::string> authority_keys, approver_keys, ledger_keys;  // PEM files, or folders with *.pub.pem
   std::vector<std::string> index_keys;                                  // likewise
   std::vector<std::string> clusters;
+  std::vector<std::string> history_heads;
   std::size_t threshold = 1, quorum = 1;
   std::string at;  // "" for now
   std::string format = "table";

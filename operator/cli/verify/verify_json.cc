@@ -54,6 +54,7 @@ Json ClaimJson(const CheckpointClaim& claim) {
   return {{"replica", claim.replica},
           {"replicas", claim.checkpoint.replicas},
           {"record", keys::ToText(claim.checkpoint.head)},
+          {"history", claim.checkpoint.history},
           {"time", FormatMicroTime(claim.checkpoint.time)}};
 }
 
@@ -96,6 +97,8 @@ std::string VerdictJson(const FolderVerdict& verdict, const AuditorPolicy& polic
   }
   std::string text = fmt::format("{{\n  \"version\": 1,\n  \"answer\": \"{}\",\n  \"at\": \"{}\",\n  \"index\": {}",
                                  LedgerAnswerText(verdict.answer), FormatTime(policy.at), AsciiJson(index));
+  if (const auto& history = verdict.history)
+    text += ",\n  \"history\": " + AsciiJson({{"head", history->head}, {"confirmed", history->confirmed}});
   AppendJsonList(text, "warnings", verdict.warnings, [](const std::string& warning) { return Json(warning); });
   AppendJsonList(text, "ignored", verdict.ignored, [](const std::string& file) { return Json(file); });
   AppendJsonList(text, "problems", verdict.problems, [](const EvidenceProblem& problem) {

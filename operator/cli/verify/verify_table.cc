@@ -81,6 +81,7 @@ class VerdictPrinter {
     AddApprovals();
     AddCheckpoints();
     AddCertificates();
+    AddHistory();
     text_ += fmt::format("\nAttestations were checked as of {}.\n", FormatTime(policy_.at));
     AddCoverage();
     return std::move(text_) + "Signatures do not prove that the folder is complete, or that a statement is true.\n";
@@ -102,6 +103,16 @@ class VerdictPrinter {
     if (!verdict_.ignored.empty())
       text_ += fmt::format("Not read: files of macOS or Windows ({}).\n",
                            TerminalText(FirstAndCount(verdict_.ignored), kMaxProblemBytes));
+  }
+
+  void AddHistory() {
+    const auto& history = verdict_.history;
+    if (!history || !history->first || !history->last) return;
+    text_ +=
+        fmt::format("\nhistory: entries from {} to {}; {}\n", FormatTime(*history->first), FormatTime(*history->last),
+                    history->confirmed == 0 ? "no signature covers them"
+                                            : fmt::format("confirmed up to entry {}", history->confirmed));
+    text_ += fmt::format("At the next audit, add: --history-head {}\n", history->head);
   }
 
   void AddAnswer() {

@@ -117,6 +117,14 @@ class GroupLedger final : public Ledger {
     replicas_owed_ = !Append(entry);
   }
 
+  void SetHistoryHead(const std::string& head) override {
+    if (head == history_recorded_) return;
+    std::unique_lock lock(mutex_);
+    history_ = head;
+    lock.unlock();
+    if (AppendWithReceipt({.event = "history", .reason = head})) history_recorded_ = head;
+  }
+
  private:
   // A single replica's records and checkpoints list none.
   static std::vector<int> Listed(const std::vector<int>& all) { return all.size() > 1 ? all : std::vector<int>(); }
@@ -239,7 +247,7 @@ class GroupLedger final : public Ledger {
   // Signs the current head, and writes the checkpoint. Releases the lock meanwhile.
   bool SignHead(std::unique_lock<std::mutex>& lock) {
     due_ = kNever;  // later records need another checkpoint
-    const Checkpoint checkpoint{head_, clock_.Now(), replicas_};
+    const Checkpoint checkpoint{head_, clock_.Now(), replicas_, history_};
     lock.unlock();
     const Status done = Sign(checkpoint);
     lock.lock();
@@ -279,10 +287,12 @@ class GroupLedger final : public Ledger {
 
   std::atomic<MonoTime> write_began_ = kNever;
   std::atomic<std::uint64_t> anchored_ = 0;
-  bool replicas_owed_ = false;  // only for SetReplicas: the last change could not be recorded
+  bool replicas_owed_ = false;    // only for SetReplicas: the last change could not be recorded
+  std::string history_recorded_;  // only for SetHistoryHead
 
   mutable std::mutex mutex_;  // guards the members below, except the thread
   std::vector<int> replicas_;
+  std::string history_;
   std::uint64_t losses_ = 0;  // writer_.losses() at the last write
   bool writing_ = false;
   std::shared_ptr<Group> next_ = std::make_shared<Group>();  // new appends join this group

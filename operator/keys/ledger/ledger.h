@@ -95,6 +95,9 @@ class Ledger {
   // disk. One thread at a time.
   // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep it
   virtual void SetReplicas(std::vector<int> /*replicas*/) {}
+  // The last entry of the checks' history, as NUMBER:HASH. A change is recorded and signed at once, and later
+  // checkpoints name it too. This may wait for the disk. One thread at a time.
+  virtual void SetHistoryHead(const std::string& /*head*/) {}
 };
 
 }  // namespace rempart::keys

@@ -37,6 +37,7 @@ Result<Checkpoint> ReadStatement(std::string_view payload) {
   const auto time = ParseTime(PointerText(*statement, "/predicate/time"));
   if (!time) return wrong("predicate.time", "a time like 2026-11-22T10:23:00.000000Z");
   Checkpoint checkpoint{*std::move(head), *time};
+  checkpoint.history = PointerText(*statement, "/predicate/history");
   const Json::json_pointer replicas("/predicate/replicas");
   if (!statement->contains(replicas)) return checkpoint;
   if (!statement->at(replicas).is_array()) return wrong("predicate.replicas", "a list of ordinals");
@@ -57,6 +58,7 @@ std::string CheckpointStatement(const Checkpoint& checkpoint) {
                {"predicateType", kCheckpointPredicate},
                {"predicate", {{"time", FormatMicroTime(checkpoint.time)}}}};
   if (!checkpoint.replicas.empty()) json["predicate"]["replicas"] = checkpoint.replicas;
+  if (!checkpoint.history.empty()) json["predicate"]["history"] = checkpoint.history;
   return json.dump();
 }
 

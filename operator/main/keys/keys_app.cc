@@ -24,6 +24,7 @@
 #include "operator/keys/vault/vault_api.h"
 #include "operator/main/heartbeat/heartbeat_writer.h"
 #include "operator/main/keys/certificate_expiry.h"
+#include "operator/main/keys/history_head.h"
 #include "operator/main/keys/service_stores.h"
 #include "src/base/log.h"
 #include "src/base/metrics.h"
@@ -136,6 +137,7 @@ class KeysApp {
     threads.emplace_back([this, token = working.get_token()] { facts_.Watch(api_, random_, metrics_, token); });
     threads.emplace_back([this, token = working.get_token()] { events_.Run(token); });
     threads.emplace_back([this, token = working.get_token()] { revocations_->Run(token); });
+    threads.emplace_back([this, token = working.get_token()] { history_.Follow(api_, ns_, clock_, token); });
     threads.emplace_back([this, token = working.get_token()] {
       if (destructions_.AwaitSynced(token)) runner_.Run(kWorkers, token);
     });
@@ -282,6 +284,7 @@ class KeysApp {
       const bool was_complete = hsm_.CheckComplete().has_value(), was_open = ring_.loaded();
       if (stores_.Keep()) Open();
       Tick(false);
+      if (ledger_) ledger_->SetHistoryHead(history_.Get());
       const bool stores_changed = was_open && hsm_.CheckComplete().has_value() != was_complete;
       if (!stores_changed && clock_.Mono() - refreshed < kRefresh) continue;
       refreshed = clock_.Mono();
@@ -416,6 +419,7 @@ class KeysApp {
   keys::KeyReconciler reconciler_;
   keys::DestructionController destructions_;
   bool certifies_ = false;  // destructions_ has the ledger
+  HistoryHead history_;
   std::jthread archiving_;
   mutable std::mutex replicas_mutex_;
   std::vector<int> replicas_;  // guarded by replicas_mutex_

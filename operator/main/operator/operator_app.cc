@@ -73,8 +73,8 @@ class OperatorApp {
         qualification_(services_),
         gate_(services_, [this](std::stop_token stop) { return kube::WhoAmI(*api_, std::move(stop)); }),
         nodes_(services_, qualification_, gate_),
-        audit_(services_, gate_, options.audit_interval),
-        checks_(services_, gate_.identity(), {options.check_interval, options.audit_interval}),
+        audit_(services_, gate_, qualification_.region_nodes, options.audit_interval),
+        checks_(services_, gate_.identity(), {options.check_interval, options.audit_interval, options.history}),
         own_pods_(services_, gate_.identity()),
         workloads_(services_, qualification_, MakeSupplies()),
         denied_workloads_(services_, gate_.identity()),
@@ -130,8 +130,9 @@ class OperatorApp {
   }
 
   void AddChecksToRegions() {
-    const auto extend = [this](const api::SovereignRegion& region, perimeter::RegionPlan& plan) {
-      checks::CheckPlan checked = checks_.Plan(region, std::move(plan.status_patch));
+    const auto extend = [this](const perimeter::RegionObservation& observed, perimeter::RegionPlan& plan) {
+      checks::CheckPlan checked =
+          checks_.Plan(*observed.region, std::move(plan.status_patch), observed.audit, observed.outside_by_namespace);
       plan.status_patch = std::move(checked.status_patch);
       plan.events.insert(plan.events.end(), checked.events.begin(), checked.events.end());
       plan.look_again = std::min(plan.look_again.value_or(Duration::max()), checked.requeue_after);

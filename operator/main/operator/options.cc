@@ -35,6 +35,10 @@ ParsedOptions ParseOptions(int argc, const char* const* argv) {
                  "How often the compliance checks run, and the heartbeat is written; 1s to 5m")
       ->envname("REMPART_CHECK_INTERVAL")
       ->capture_default_str();
+  app.add_option("--history", options.history,
+                 "Record the checks' results over time, in ConfigMaps of the operator's namespace")
+      ->envname("REMPART_HISTORY")
+      ->default_str("true");
   app.add_option("--keys-address", options.keys_address,
                  "URL of the key service for workloads, like https://rempart-keys.rempart-system.svc:8200")
       ->envname("REMPART_KEYS_ADDRESS");

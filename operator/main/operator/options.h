@@ -15,6 +15,7 @@ struct Options : DaemonOptions {
   int workers = 8;
   Duration audit_interval = std::chrono::minutes(5);  // zero: no audits
   Duration check_interval = std::chrono::seconds(30);
+  bool history = true;
   bool dry_run = false;
   // The key service that workloads are led to; "" for none.
   std::string keys_address, keys_ca_file, keys_audience = "rempart-keys";

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "operator/api/names.h"
+#include "operator/checks/history/store.h"
 #include "operator/cli/check/jurisdiction.h"
 #include "operator/cli/common/signing_key.h"
 #include "operator/cli/rules/policies_command.h"
@@ -180,14 +181,16 @@ CommandResult RunReportCommand(const ReportAndEvidenceArguments& both, PluginCon
     if (const auto api = context.Connect(); !api) return Fail(api.error());
     return arguments.ns.empty() ? ReadReportFacts(cluster.api()) : ReadTenantFacts(cluster.api(), arguments.ns);
   };
+  deps.history = [&](const std::string& ns) { return history::ReadRecord(cluster.api(), ns, context.clock()); };
   deps.rules = RuleTextsIn;
   deps.write = WriteFile;
   deps.tool_version = "kubectl-rempart " + VersionText();
   deps.now = context.clock().Now();
   deps.check_folder = CheckEvidenceTarget;
-  deps.collect = [&](const std::string& folder, std::string_view page) {
+  deps.collect = [&](const std::string& folder, std::string_view page, const std::string& operator_namespace) {
     Clock& clock = context.clock();
-    return CollectEvidence({folder, collect.service, page, deps.tool_version, index_key}, {cluster.api(), clock});
+    return CollectEvidence({folder, collect.service, page, deps.tool_version, index_key, operator_namespace},
+                           {cluster.api(), clock});
   };
   return Report(arguments, deps);
 }

@@ -1,16 +1,40 @@
 #include "operator/main/plugin/report_facts.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "operator/api/names.h"
 #include "operator/checks/facts/fact_reader.h"
 #include "operator/checks/facts/read_encryption.h"
+#include "operator/checks/facts/region_view.h"
 #include "operator/main/plugin/cluster_access.h"
 #include "operator/perimeter/audit/on_demand.h"
 #include "src/base/json_members.h"
 
 namespace rempart {
+namespace {
+
+// The region's status names only the first violations of all tenants. An admin can have all of this one's.
+void AuditTenant(kube::Api& api, const std::string& ns, checks::Facts& facts) {
+  const auto governs = [&](const Json& region) { return !checks::ViewRegion(region, facts).governed.empty(); };
+  if (std::ranges::count_if(facts.regions, governs) != 1) return;
+  std::vector<checks::ViolationFacts> found;
+  const auto add = [&](const kube::Resource& resource, const Json& object,
+                       const std::vector<rules::Violation>& violations) {
+    const std::string name = fmt::format("{} {}/{}", resource.kind, ns, PointerText(object, "/metadata/name"));
+    for (const rules::Violation& one : violations)
+      if (resource.namespaced && (found.empty() || found.back().first != name || found.back().rule != one.rule))
+        found.push_back({one.rule, ns, 1, name});
+  };
+  const std::string region = PointerText(*std::ranges::find_if(facts.regions, governs), "/metadata/name");
+  const auto summary = audit::AuditNamespace(api, region, ns, add, SystemClock().Now());
+  if (summary && summary->left_out.empty()) facts.violations = std::move(found);
+}
+
+}  // namespace
 
 Result<checks::Facts> ReadReportFacts(kube::Api& api) {
   auto regions = ReadRegionObjects(api, "");
@@ -44,6 +68,7 @@ Result<checks::Facts> ReadTenantFacts(kube::Api& api, const std::string& ns) {
   if (!tenant) return Fail(tenant.error());
   checks::Facts facts{.read_at = SystemClock().Now()};
   checks::FactReader(api, facts).ReadNamespace(*tenant);
+  AuditTenant(api, ns, facts);
   return facts;
 }
 

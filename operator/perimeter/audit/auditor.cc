@@ -149,6 +149,7 @@ Result<AuditRules> Auditor::CurrentRules(const cache::RegionPtr& region, std::st
       .cluster_namespaces = namespaces.size()};
   for (const auto& node : caches_.NodesWithLabel(name)) rules.setup.qualified_nodes.push_back(node->meta.key.name);
   std::ranges::sort(rules.setup.qualified_nodes);
+  if (outside_) rules.setup.foreign_nodes = outside_(name);
   return rules;
 }
 

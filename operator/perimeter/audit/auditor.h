@@ -46,6 +46,10 @@ class Auditor {
   void SetReleaseSource(std::function<std::vector<std::string>(const std::string& region)> released) {
     released_ = std::move(released);
   }
+  // Before it is used: see RegionNodes::Outside.
+  void SetOutsideNodes(std::function<std::vector<std::string>(const std::string& region)> outside) {
+    outside_ = std::move(outside);
+  }
   // Call it when the other caches have synced, before the pod watch starts. See PodAudit::Prepare.
   void PreparePodAudit(const std::stop_token& stop);
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
@@ -88,7 +92,7 @@ class Auditor {
   perimeter::AuditSummaries& summaries_;
   const Duration interval_;
   const Enqueue enqueue_;
-  std::function<std::vector<std::string>(const std::string& region)> released_;
+  std::function<std::vector<std::string>(const std::string&region)> released_, outside_;
   PodAudit pods_;
   std::mutex mutex_;
   std::map<std::string, std::shared_ptr<Memory>> memory_;  // guarded by mutex_

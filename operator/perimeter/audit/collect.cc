@@ -156,8 +156,8 @@ bool AsksOfCluster(const Tally& tally) {
 }
 
 perimeter::AuditSummary SummaryOf(const Tally& tally, std::string left_out, std::string scope, WallTime now) {
-  return {tally.objects(),    tally.violations(), tally.by_rule(),  std::move(left_out),
-          tally.objects_of(), FormatTime(now),    std::move(scope), tally.waived()};
+  return {tally.objects(), tally.violations(), tally.by_rule(), std::move(left_out), tally.objects_of(),
+          FormatTime(now), std::move(scope),   tally.waived(),  tally.violating()};
 }
 
 }  // namespace rempart::audit

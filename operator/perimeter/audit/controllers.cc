@@ -25,7 +25,8 @@ void EnqueueAuditsOnChange(cache::Caches& caches, const kube::Waker& audit) {
 
 }  // namespace
 
-AuditControllers::AuditControllers(const cache::Services& services, perimeter::GateControllers& gate, Duration interval)
+AuditControllers::AuditControllers(const cache::Services& services, perimeter::GateControllers& gate,
+                                   const perimeter::RegionNodes& nodes, Duration interval)
     : auditor_(services.caches, services.api, services.clock, services.metrics, gate.identity(), gate.audits(),
                interval,
                {.status = [&signals = services.signals](const std::string& region) { signals.findings.Notify(region); },
@@ -40,6 +41,14 @@ AuditControllers::AuditControllers(const cache::Services& services, perimeter::G
   services.signals.releases.AddListener([audit](const std::string& region) { audit.Now({"", region}); });
   if (interval > Duration::zero() && !services.dry_run)
     services.watches.StartLast(services.caches.pods, [this](const auto& stop) { auditor_.PreparePodAudit(stop); });
+  auditor_.SetOutsideNodes([&nodes](const std::string& region) { return nodes.Outside(region); });
+  // A node without a region's label can become an outside node, or stop being one, without a change of that label.
+  cache::OnNode(services.caches,
+                [this, &caches = services.caches](const cache::NodePtr& before, const cache::NodePtr& after) {
+                  if (before && after && before->AwaitsLocationUntil() == after->AwaitsLocationUntil()) return;
+                  for (const auto& region : caches.regions.List())
+                    enqueue_pods_.After(cache::kRegionRefresh, region->meta.key);
+                });
   auditor_.SetReleaseSource([&gate](const std::string& region) { return gate.ReleasedInto(region); });
 }
 

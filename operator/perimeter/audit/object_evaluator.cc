@@ -17,7 +17,8 @@ ObjectEvaluator::ObjectEvaluator(const api::SovereignRegion& region, const Audit
       parameters_(rules::WithStorageClasses(
           region, rules::ParametersOf(region, setup.qualified_nodes, setup.released, governed))),
       selector_is_added_(setup.selector_is_added),
-      without_added_selector_(setup.without_added_selector) {}
+      without_added_selector_(setup.without_added_selector),
+      foreign_nodes_(setup.foreign_nodes) {}
 
 bool ObjectEvaluator::HasRulesFor(rules::Gate gate) const {
   return std::ranges::any_of(rules_,
@@ -33,6 +34,10 @@ std::vector<rules::Violation> ObjectEvaluator::Evaluate(rules::Gate gate, const 
   if (selector_is_added_ && !without_added_selector_.contains(TextView(ValueAt(object, {"metadata", "namespace"}))) &&
       rules::IsGivenSelector(object))
     std::erase_if(violations, [](const rules::Violation& violation) { return violation.rule == rules::kSelectorRule; });
+  const bool is_template = !ValueAt(object, {"metadata", "creationTimestamp"}).is_string();
+  if (foreign_nodes_ && !is_template &&
+      !std::ranges::binary_search(*foreign_nodes_, TextView(ValueAt(object, {"spec", "nodeName"}))))
+    std::erase_if(violations, [](const rules::Violation& violation) { return violation.rule == "RP-101"; });
   return violations;
 }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <functional>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,6 +29,8 @@ struct AuditSetup {
   bool selector_is_added = false;
   Namespaces without_added_selector;
   std::size_t outside_nodes = 0;  // in no region
+  // Sorted. If set, an existing pod violates RP-101 only on these nodes: a pod outlives its deleted node for a minute.
+  std::optional<std::vector<std::string>> foreign_nodes{};
 };
 
 class ObjectEvaluator {
@@ -51,6 +54,7 @@ class ObjectEvaluator {
   Json parameters_;
   bool selector_is_added_;
   Namespaces without_added_selector_;
+  std::optional<std::vector<std::string>> foreign_nodes_;
 };
 
 // Converts a parsed value directly. Serializing and parsing it again would dominate an audit's time.

@@ -17,8 +17,10 @@ namespace {
 
 constexpr Duration kMaxAuditAge = std::chrono::minutes(15);  // three of the operator's usual intervals
 
-Status ReadNodesInto(kube::Api& api, const std::string& region, AuditSetup& setup) {
+Status ReadNodesInto(kube::Api& api, const std::string& region, WallTime now, AuditSetup& setup) {
+  auto& foreign = setup.foreign_nodes.emplace();
   auto listed = kube::ForEachDecoded(api, api::kNodes, api::DecodeNode, [&](const api::Node& node) {
+    if (node.region_label != region && node.AwaitsLocationUntil() <= now) foreign.push_back(node.meta.key.name);
     if (node.region_label == region)
       setup.qualified_nodes.push_back(node.meta.key.name);
     else if (!node.region_label.empty())
@@ -27,6 +29,7 @@ Status ReadNodesInto(kube::Api& api, const std::string& region, AuditSetup& setu
       ++setup.outside_nodes;
   });
   std::ranges::sort(setup.qualified_nodes);
+  std::ranges::sort(foreign);
   return listed;
 }
 
@@ -123,7 +126,7 @@ Result<AuditSetup> ReadSetup(kube::Api& api, const Membership& membership, const
   const api::SovereignRegion& region = *target.region;
   AuditSetup setup{.context = target.context, .without_added_selector = WithoutAddedSelector(membership.namespaces)};
   setup.context.rules.exceptions = api::ActiveExceptions(region.exceptions, now);
-  Status read = ReadNodesInto(api, region.meta.key.name, setup);
+  Status read = ReadNodesInto(api, region.meta.key.name, now, setup);
   if (read) read = ReadPlacesInto(api, region, setup);
   if (read) read = ReadBalancersInto(api, membership, region, setup);
   if (read) read = ReadReleasedInto(api, region, setup);
@@ -146,6 +149,20 @@ Result<perimeter::AuditSummary> AuditNow(kube::Api& api, const AuditTarget& targ
   auto left_out = Collect(api, tally, {governed.begin(), governed.end()}, coverage, {});
   if (!left_out) return Fail(std::move(left_out.error()));
   return SummaryOf(tally, *std::move(left_out), perimeter::AuditScope(region.meta, governed), now);
+}
+
+Result<perimeter::AuditSummary> AuditNamespace(kube::Api& api, const std::string& region, const std::string& ns,
+                                               Tally::Observer observer, WallTime now) {
+  const auto membership = ReadMembership(api);
+  const auto target = membership ? FindTarget(*membership, region) : Fail(membership.error());
+  const auto setup = target ? ReadSetup(api, *membership, *target, now) : Fail(target.error());
+  if (!setup) return Fail(setup.error());
+  Tally tally(ObjectEvaluator(*target->region, *setup, target->namespaces.governed),
+              {.of_namespaces = false, .of_cluster = false});
+  tally.Observe(std::move(observer));
+  auto left_out = Collect(api, tally, {ns}, Coverage::kPeriodic, {});
+  if (!left_out) return Fail(std::move(left_out.error()));
+  return SummaryOf(tally, *std::move(left_out), "", now);
 }
 
 Status RefreshStatuses(kube::Api& api, std::vector<Json>& regions, bool evaluate, WallTime now) {

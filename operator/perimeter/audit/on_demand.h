@@ -32,6 +32,10 @@ Result<AuditSetup> ReadSetup(kube::Api& api, const Membership& membership, const
 Result<perimeter::AuditSummary> AuditNow(kube::Api& api, const AuditTarget& target, const AuditSetup& setup,
                                          Coverage coverage, Tally::Observer observer, WallTime now);
 
+// Audits one governed namespace of a region. The caller must be allowed to list in all namespaces.
+Result<perimeter::AuditSummary> AuditNamespace(kube::Api& api, const std::string& region, const std::string& ns,
+                                               Tally::Observer observer, WallTime now);
+
 // Brings status.namespaces of these SovereignRegions up to date, in memory. An audit that does not cover a region as it
 // is now is marked as outdated. With `evaluate`, such an audit or an old one is replaced by a new one, if that can read
 // everything. Without the permission to list regions and namespaces, the operator's statuses stay as they are. Errors:

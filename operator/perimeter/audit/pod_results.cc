@@ -81,7 +81,10 @@ std::optional<EvaluatedPod> EvaluatePod(const ObjectEvaluator& evaluator, kube::
 void PodResults::SetRules(AuditRules rules) {
   rules_.cluster_namespaces = rules.cluster_namespaces;
   const bool same = SameRulesForAllPods(rules_, rules);
-  const auto nodes = ChangedNames(rules_.setup.qualified_nodes, rules.setup.qualified_nodes);
+  const auto& foreign_before = rules_.setup.foreign_nodes;
+  const auto nodes = foreign_before && rules.setup.foreign_nodes
+                         ? ChangedNames(*foreign_before, *rules.setup.foreign_nodes)
+                         : ChangedNames(rules_.setup.qualified_nodes, rules.setup.qualified_nodes);
   const auto selectors = ChangedNames(rules_.setup.without_added_selector, rules.setup.without_added_selector);
   const auto joined_or_left = ChangedNames(rules_.governed, rules.governed);
   if (same && nodes.empty() && selectors.empty() && joined_or_left.empty()) return;
@@ -268,6 +271,7 @@ void PodResults::AddTo(perimeter::AuditSummary& summary) const {
         summary.waived[exception].Add(fmt::format("Pod {}/{}", name, pod->name));
       for (const auto& [rule, count] : pod->by_rule) {
         summary.by_rule[rule] += count;
+        summary.by_namespace[rule][name].Add(count, [&] { return fmt::format("Pod {}/{}", name, pod->name); });
         if (auto& names = named[rule]; names.size() < kMaxNamed)
           names.push_back(fmt::format("Pod {}/{}", name, pod->name));
       }

@@ -49,6 +49,7 @@ void Tally::Add(rules::Gate gate, const kube::Resource& resource, const Json& ob
   violations_ += violations.size(), tally.violations += violations.size();
   for (const auto& violation : violations) {
     ++by_rule_[violation.rule];
+    violating_[violation.rule][ns].Add(1, name_of_object);
     if (auto& named = objects_of_[violation.rule]; named.size() < kMaxNamed) {
       std::string label = name_of_object();
       if (named.empty() || named.back() != label) named.push_back(std::move(label));

@@ -64,6 +64,7 @@ class Tally {
   // What belongs to the whole cluster is under "".
   const std::map<std::string, NamespaceTally>& by_namespace() const { return by_namespace_; }
   const std::map<std::string, perimeter::WaivedObjects>& waived() const { return waived_; }  // by exception
+  const perimeter::ViolationsByRule& violating() const { return violating_; }
   std::size_t objects() const { return objects_; }
   std::size_t violations() const { return violations_; }
 
@@ -75,6 +76,7 @@ class Tally {
   std::map<std::string, std::vector<std::string>> objects_of_;
   std::map<std::string, NamespaceTally> by_namespace_;
   std::map<std::string, perimeter::WaivedObjects> waived_;
+  perimeter::ViolationsByRule violating_;
   std::size_t objects_ = 0, violations_ = 0, findings_ = 0;
 };
 

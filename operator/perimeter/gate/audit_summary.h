@@ -25,6 +25,18 @@ struct WaivedObjects {
   bool operator==(const WaivedObjects&) const = default;
 };
 
+// The violations of one rule in one namespace.
+struct NamespaceViolations {
+  std::size_t count = 0;
+  std::string first{};  // "Pod acme/web"
+  void Add(std::size_t more, const auto& name_of_object) {
+    if (std::exchange(count, count + more) == 0) first = name_of_object();
+  }
+  bool operator==(const NamespaceViolations&) const = default;
+};
+// By rule, and by namespace; "" for cluster-scoped objects.
+using ViolationsByRule = std::map<std::string, std::map<std::string, NamespaceViolations>>;
+
 struct AuditSummary {
   std::size_t objects = 0, violations = 0;
   std::map<std::string, std::size_t> by_rule;
@@ -34,6 +46,7 @@ struct AuditSummary {
   std::string judged_at{};                        // as Kubernetes writes times
   std::string scope{};                            // see AuditScope
   std::map<std::string, WaivedObjects> waived{};  // by exception
+  ViolationsByRule by_namespace{};                // not in the status, which it could outgrow
   bool operator==(const AuditSummary&) const = default;
 };
 

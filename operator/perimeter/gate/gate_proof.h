@@ -22,8 +22,9 @@ struct ProbeProblem {
     kNotByItsRule,  // refused, but not by the rule that it is for: that rule is not shown to hold
     kNotJudged,     // the server answered something else: no right to send it, a namespace that goes
   } kind;
-  std::string rule;     // "RP-101"; of the object that should get in: the gate, "pods"
-  std::string message;  // what the server said, or that it let it in
+  std::string rule;                // "RP-101"; of the object that should get in: the gate, "pods"
+  std::string message;             // what the server said, or that it let it in
+  bool denied_by_another = false;  // kNotJudged: a LimitRange, another policy or a webhook denied it
   bool operator==(const ProbeProblem&) const = default;
 };
 
@@ -38,6 +39,7 @@ struct GateProof {
   bool no_namespace = false;  // the region governs none: there is nothing to guard, nor where to send probes
   bool mode_active = false;   // instead of `held` in Warn and Audit mode: the probes got that mode's answers
   std::size_t inconclusive_namespaces = 0;  // those whose last test showed nothing
+  std::string denied_by_another{};  // what denied some probes in each namespace tried; their rules are not_probed
 };
 
 // What the gate's objects are.

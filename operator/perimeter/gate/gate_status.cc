@@ -92,6 +92,10 @@ std::string NotProbed(Language language, const GateProof& proof) {
 
 // Tenants' reports may quote the status, so only the log names the namespaces.
 std::string Inconclusive(Language language, const GateProof& proof) {
+  if (!proof.denied_by_another.empty())
+    return Say(language, "; another admission controller denies some probes first: exempt the operator from it ({})",
+               " ; un autre contrôleur d'admission refuse d'abord certaines sondes : exemptez-en l'opérateur ({})",
+               CleanText(proof.denied_by_another, kSaidBytes));
   if (proof.inconclusive_namespaces == 0) return "";
   return Say(language, "; namespaces where the probes are inconclusive: {} (see the operator's log)",
              " ; espaces de noms où les sondes ne sont pas concluantes : {} (voir le journal de l'opérateur)",

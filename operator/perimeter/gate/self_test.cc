@@ -86,6 +86,23 @@ bool IsPassing(const Error& error) {
          (error.kind == ErrorKind::kDenied && error.message.contains("error looking up service account"));
 }
 
+// Not RBAC, which would hide that the operator lost a permission, and not a webhook that is down.
+bool IsDeniedByAdmission(const Result<kube::Reply>& answer) {
+  if (answer || (answer.error().kind != ErrorKind::kDenied && answer.error().kind != ErrorKind::kInvalid)) return false;
+  constexpr std::array<std::string_view, 5> kDenials = {"denied request: ", "denied the request",
+                                                        "violates PodSecurity", " usage per ",
+                                                        " ratio per "};  // the last two: a LimitRange
+  return std::ranges::any_of(kDenials, [&](std::string_view one) { return answer.error().message.contains(one); });
+}
+
+void SkipProblems(GateProof& proof) {
+  proof.denied_by_another = proof.problems.front().message;
+  for (const ProbeProblem& problem : std::exchange(proof.problems, {}))
+    if (problem.rule.starts_with("RP-")) proof.not_probed.push_back(problem.rule);
+  std::ranges::sort(proof.not_probed);
+  proof.not_probed.erase(std::ranges::unique(proof.not_probed).begin(), proof.not_probed.end());
+}
+
 double Seconds(WallTime time) { return std::chrono::duration<double>(time.time_since_epoch()).count(); }
 
 MetricLabels Labels(const std::string& region) { return {{"region", region}}; }
@@ -115,7 +132,8 @@ std::optional<ProbeProblem> JudgeAnswer(const rules::Probe& probe, const api::So
       break;
   }
   const bool by_the_gate = said.contains(api::GateObjectName(region.meta.key.name, gate));
-  return ProbeProblem{by_the_gate ? Kind::kNotByItsRule : Kind::kNotJudged, shown, said};
+  return ProbeProblem{by_the_gate ? Kind::kNotByItsRule : Kind::kNotJudged, shown, said,
+                      !by_the_gate && IsDeniedByAdmission(answer)};
 }
 
 SelfTest::SelfTest(cache::Caches& caches, kube::Api& api, Clock& clock, Metrics& metrics, OperatorIdentity& identity,
@@ -164,16 +182,19 @@ Result<kube::Outcome> SelfTest::Reconcile(kube::ReconcileContext& context) {
     WithdrawNoNamespace(observed);
     return Fail(std::move(proof.error()));
   }
-  const bool held = proof->problems.empty();
-  const SelfTestResult result = AfterProbes(observed, plan, now, proofs_.Written(name), proof->problems);
+  const SelfTestResult result =
+      AfterProbes(observed, plan, now, proofs_.Written(name), proof->problems, proof->refused);
   if (result.memory.inconclusive.contains(plan.ns) && !plan.memory.inconclusive.contains(plan.ns))
     log::Warn("the admission self-test is inconclusive in a namespace",
               {{"region", name}, {"namespace", plan.ns}, {"said", proof->problems.front().message}});
   proof->inconclusive_namespaces = result.memory.inconclusive.size();
   Remember(name, result.memory);
+  if (result.skips_problems) SkipProblems(*proof);
+  const bool held = proof->problems.empty();
   if (!result.told) {
     WithdrawNoNamespace(observed);
   } else if (!enforces) {
+    proof->mode_active = held;
     proofs_.Put(name, *std::move(proof));
     wake_region_(name);
   } else {
@@ -226,18 +247,15 @@ Result<GateProof> SelfTest::SendForMode(const api::SovereignRegion& region, cons
       if (!how.unanswered_tells) return Fail(Error(answer.error()));
       ++unanswered_count;
     }
-    if (!answer && !not_judged) not_judged = {ProbeProblem::Kind::kNotJudged, probe.rule, answer.error().message};
+    if (!answer && !not_judged)
+      not_judged = {ProbeProblem::Kind::kNotJudged, probe.rule, answer.error().message, IsDeniedByAdmission(answer)};
     answers.push_back(EvaluateModeAnswer(probe, region, answer));
     if ((how.settling && answers.back().problem) || unanswered_count == kUnansweredAtMost) break;
   }
   proof.problems = ModeProblems(answers, !how.settling);
   const bool warned = std::ranges::any_of(answers, &ModeAnswer::warned);
   const bool must_warn = region.rules.enforcement == api::RegionRules::Enforcement::kWarn;
-  if (must_warn && !warned && not_judged && proof.problems.empty()) {
-    proof.problems.push_back(*std::move(not_judged));
-    proof.ns.clear();  // the next test takes another namespace
-  }
-  proof.mode_active = proof.problems.empty();
+  if (must_warn && !warned && not_judged && proof.problems.empty()) proof.problems.push_back(*std::move(not_judged));
   return proof;
 }
 

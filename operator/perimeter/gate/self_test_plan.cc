@@ -87,8 +87,9 @@ SelfTestPlan PlanSelfTest(const SelfTestObservation& observed, const SelfTestMem
 }
 
 SelfTestResult AfterProbes(const SelfTestObservation& observed, const SelfTestPlan& plan, MonoTime began,
-                           const std::optional<GateWritten>& written, const std::vector<ProbeProblem>& problems) {
-  const bool held = problems.empty();
+                           const std::optional<GateWritten>& written, const std::vector<ProbeProblem>& problems,
+                           std::size_t refused) {
+  bool held = problems.empty();
   SelfTestResult result{.look_again = kSettlingPeriod, .memory = plan.memory};
   const bool in_doubt_for_long = plan.unanswered_tells;
   const bool of_two_gates = written != observed.written && !in_doubt_for_long;
@@ -101,8 +102,15 @@ SelfTestResult AfterProbes(const SelfTestObservation& observed, const SelfTestPl
   } else if (!AdmitsAViolation(problems)) {
     memory.tried.insert(plan.ns);
     memory.inconclusive.insert(plan.ns);
-    if (!DidNotHold(observed) && memory.tried.size() < std::min(observed.namespaces.size(), kNamespacesTried))
-      return result;
+    // A policy of the house that denies the probes everywhere says nothing against ours, if the API server is seen to
+    // enforce other rules of the region.
+    const bool enforces = observed.region->rules.enforcement == api::RegionRules::Enforcement::kEnforce;
+    const bool may_skip = (refused > 0 || !enforces) && std::ranges::all_of(problems, &ProbeProblem::denied_by_another);
+    const bool searched =
+        DidNotHold(observed) || (may_skip && observed.last && !observed.last->denied_by_another.empty());
+    if (!searched && memory.tried.size() < std::min(observed.namespaces.size(), kNamespacesTried)) return result;
+    held = result.skips_problems = may_skip;
+    if (may_skip) memory.tried.clear();
   }
   result.told = true;
   result.look_again = held ? kSelfTestPeriod : kSelfTestFailedPeriod;

@@ -68,10 +68,13 @@ struct SelfTestResult {
   bool told = false;  // else it came to nothing
   Duration look_again{};
   SelfTestMemory memory;
+  bool skips_problems = false;  // the test passes, and the rules of its problems count as not probed
 };
 // `plan`: made of `observed` at `began`. `written`: as it is now; of a gate that changed meanwhile some probes were
-// answered by the one, some by the other. `problems`: none if all probes did as they should.
+// answered by the one, some by the other. `problems`: none if all probes did as they should. `refused`: how many
+// probes their own rule denied.
 SelfTestResult AfterProbes(const SelfTestObservation& observed, const SelfTestPlan& plan, MonoTime began,
-                           const std::optional<GateWritten>& written, const std::vector<ProbeProblem>& problems);
+                           const std::optional<GateWritten>& written, const std::vector<ProbeProblem>& problems,
+                           std::size_t refused = 0);
 
 }  // namespace rempart::perimeter

@@ -98,7 +98,7 @@ Result<std::vector<PodPtr>> BarePods::On(const std::string& node, const RegionPt
 
 void BarePods::Note(const std::string& node, const std::vector<PodPtr>& pods) {
   Counts now, before;
-  for (const PodPtr& pod : pods) ++now[pod->region.get()];
+  for (const PodPtr& pod : pods) ++now[pod->region.get()][pod->meta.key.ns];
   {
     std::scoped_lock lock(mutex_);
     if (const auto known = by_node_.find(node); known != by_node_.end()) before = known->second;
@@ -114,12 +114,13 @@ void BarePods::Note(const std::string& node, const std::vector<PodPtr>& pods) {
   for (const auto& [region, any] : either) changed_(region);
 }
 
-std::size_t BarePods::CountOf(const std::string& region) const {
+std::map<std::string, std::size_t> BarePods::CountOf(const std::string& region) const {
   std::scoped_lock lock(mutex_);
-  std::size_t count = 0;
+  std::map<std::string, std::size_t> all;
   for (const auto& [node, counts] : by_node_)
-    if (const auto known = counts.find(region); known != counts.end()) count += known->second;
-  return count;
+    if (const auto known = counts.find(region); known != counts.end())
+      for (const auto& [ns, count] : known->second) all[ns] += count;
+  return all;
 }
 
 }  // namespace rempart::perimeter

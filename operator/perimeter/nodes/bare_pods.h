@@ -51,10 +51,10 @@ class BarePods {
 
   // What On found last on that node; and how many of a region there are then, on all nodes.
   void Note(const std::string& node, const std::vector<PodPtr>& pods);
-  std::size_t CountOf(const std::string& region) const;
+  std::map<std::string, std::size_t> CountOf(const std::string& region) const;  // by namespace
 
  private:
-  using Counts = std::map<std::string, std::size_t>;  // by region
+  using Counts = std::map<std::string, std::map<std::string, std::size_t>>;  // by region and namespace
 
   cache::Caches& caches_;
   kube::Api& api_;

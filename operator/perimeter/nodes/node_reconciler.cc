@@ -199,11 +199,13 @@ std::optional<Duration> NodeReconciler::MoveBarePods(const NodeObservation& obse
               {{"node", name}, {"error", pods.error()}});
     return pods.error().kind == ErrorKind::kTransient ? kRetry : kSlowRetry;
   }
-  bare_pods_->Note(name, *pods);
+  const WallTime located = observed.node->AwaitsLocationUntil();
+  bare_pods_->Note(name, now < located ? std::vector<PodPtr>() : *pods);
   const bool enforced = std::ranges::all_of(claimants, [&](const RegionPtr& region) {
     return !is_other(region) || region->rules.enforcement == api::RegionRules::Enforcement::kEnforce;
   });
   Duration next = pods->empty() && (enforced || claim) ? kSettledLook : kOpenLook;
+  if (now < located) next = std::min(next, located - now);
   if (loss && !is_lost) next = std::min(next, loss->due - now);
   if (const WallTime end = is_lost ? Plus(loss->due, kLateBinding) : now; now < end) next = std::min(next, end - now);
   NodePlan plan;

@@ -39,6 +39,7 @@ struct RegionObservation {
   std::string failing_watches = {};         // resources whose caches are stale; "" for none
   Json denied_workloads = {};               // status.deniedWorkloads; null for none
   bool has_policies = false;  // while deleting: the operator has yet to delete admission policies or NetworkPolicies
+  std::map<std::string, std::size_t> outside_by_namespace{};  // pods_outside and bare_outside
 
   bool InUse() const { return user_count > 0 || pod_count > 0; }
 };

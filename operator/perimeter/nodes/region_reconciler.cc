@@ -98,14 +98,22 @@ std::vector<std::string> FirstNames(const std::vector<Ptr>& objects) {
 }
 
 // This runs with each heartbeat of the checks, so it avoids a locked cache lookup for each pod.
-std::size_t CountPodsOutside(const std::vector<cache::PodPtr>& pods, const std::vector<NodePtr>& region_nodes) {
+void CountPodsOutside(const std::vector<cache::PodPtr>& pods, const std::vector<NodePtr>& labelled,
+                      const RegionNodes& region_nodes, RegionObservation& observed) {
   std::unordered_set<std::string_view> inside;
-  for (const NodePtr& node : region_nodes) inside.insert(node->meta.key.name);
-  return static_cast<std::size_t>(std::ranges::count_if(
-      pods, [&](const cache::PodPtr& pod) { return !pod->node.empty() && !inside.contains(pod->node.get()); }));
+  for (const NodePtr& node : labelled) inside.insert(node->meta.key.name);
+  std::optional<std::vector<std::string>> outside;
+  for (const cache::PodPtr& pod : pods) {
+    if (pod->node.empty() || inside.contains(pod->node.get())) continue;
+    if (!outside) outside = region_nodes.Outside(observed.region->meta.key.name);
+    if (!std::ranges::binary_search(*outside, pod->node.get())) continue;
+    ++observed.pods_outside;
+    ++observed.outside_by_namespace[pod->meta.key.ns];
+  }
 }
 
-RegionObservation Observe(const cache::Caches& caches, AttestationBook& book, RegionPtr region) {
+RegionObservation Observe(const cache::Caches& caches, AttestationBook& book, const RegionNodes& region_nodes,
+                          RegionPtr region) {
   RegionObservation observed;
   const std::string& name = region->meta.key.name;
   observed.region = std::move(region);
@@ -119,7 +127,7 @@ RegionObservation Observe(const cache::Caches& caches, AttestationBook& book, Re
   const auto labelled = caches.NodesWithLabel(name);
   observed.user_count = workloads.size();
   observed.pod_count = pods.size();
-  observed.pods_outside = CountPodsOutside(pods, labelled);
+  CountPodsOutside(pods, labelled, region_nodes, observed);
   observed.labelled_nodes = labelled.size();
   if (observed.region->meta.deleting) {  // only then does its status name them
     observed.users = FirstNames(workloads);
@@ -163,13 +171,16 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
       metrics_.RemoveGauge(name, {{"region", context.key().name}});
     return kube::Outcome::AwaitChange();
   }
-  RegionObservation observed = Observe(caches_, book_, region);
+  RegionObservation observed = Observe(caches_, book_, region_nodes_, region);
   observed.proof = proofs_.Get(region->meta.key.name);
   observed.unwritten = failures_.Of(region->meta.key.name);
   observed.audit = audits_.Get(region->meta.key.name);
   if (failing_watches_) observed.failing_watches = failing_watches_();
   if (denied_) observed.denied_workloads = denied_(region->meta.key.name);
-  if (bare_pods_) observed.bare_outside = bare_pods_(region->meta.key.name);
+  for (const auto& [ns, count] : bare_pods_ ? bare_pods_(region->meta.key.name) : PodsByNamespace()) {
+    observed.bare_outside += count;
+    observed.outside_by_namespace[ns] += count;
+  }
   // Where the server does not say who we are, what else there is to say of the region is said all the same.
   if (const auto identity = identity_.Get(context.stop())) {
     auto namespaces = NamespacesOf(*region, observed.regions, caches_.namespaces.List(), *identity);
@@ -181,7 +192,7 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
   if (*polls) plan.look_again = std::min(plan.look_again.value_or(kUncachedPodsPoll), kUncachedPodsPoll);
   SetEmergencyMetrics(metrics_, *region, plan);
   exception_ends_.Replace(region->meta.key.name, ExceptionEnds(*region, clock_.Now()));
-  if (extension_.plan && plan.finalizer != false) extension_.plan(*region, plan);
+  if (extension_.plan && plan.finalizer != false) extension_.plan(observed, plan);
   CountMetrics(region->meta.key.name, observed.labelled_nodes,
                observed.nodes.size() - std::min(observed.nodes.size(), observed.labelled_nodes));
   SetAdmissionMetrics(metrics_, caches_, observed);

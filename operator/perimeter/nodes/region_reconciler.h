@@ -1,6 +1,7 @@
 // SovereignRegion -> finalizer and status. Observes the caches, calls PlanRegion, carries the plan out.
 #pragma once
 
+#include <map>
 #include <mutex>
 #include <string>
 #include <unordered_map>
@@ -40,8 +41,9 @@ class RegionReconciler {
                    const GateProofs& proofs, const WriteFailures& failures, const AuditSummaries& audits, Wake wake);
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
 
+  using PodsByNamespace = std::map<std::string, std::size_t>;
   // Before the watches start: how many pods of a region are outside though nothing in them holds them to it.
-  void CountBarePods(std::function<std::size_t(const std::string& region)> count) { bare_pods_ = std::move(count); }
+  void CountBarePods(std::function<PodsByNamespace(const std::string& region)> count) { bare_pods_ = std::move(count); }
   // Before the watches start: see cache::Watches::Failing.
   void AskFailingWatches(std::function<std::string()> failing) { failing_watches_ = std::move(failing); }
   // Before the watches start: returns a region's status.deniedWorkloads.
@@ -49,7 +51,7 @@ class RegionReconciler {
 
   // Lets a higher layer add to a region's status, in the same write.
   struct Extension {
-    std::function<void(const api::SovereignRegion& region, RegionPlan& plan)> plan;
+    std::function<void(const RegionObservation& observed, RegionPlan& plan)> plan;
     std::function<void(const std::string& region)> forget;  // the region is gone
   };
   void Extend(Extension extension) { extension_ = std::move(extension); }  // before the watches start
@@ -78,7 +80,7 @@ class RegionReconciler {
   const WriteFailures& failures_;
   const AuditSummaries& audits_;
   Wake wake_;
-  std::function<std::size_t(const std::string&)> bare_pods_;
+  std::function<PodsByNamespace(const std::string&)> bare_pods_;
   std::function<std::string()> failing_watches_;
   std::function<Json(const std::string&)> denied_;
   GaugeSet exception_ends_;

@@ -18,6 +18,21 @@ bool RegionNodes::AnyOf(const std::string& region) {
   return entry->second;
 }
 
+std::vector<std::string> RegionNodes::Outside(const std::string& region) const {
+  const auto regions = caches_.RegionsByAge();
+  const auto claimants = Claimants(regions, caches_.RegionsLeaving());
+  Evidence evidence{caches_.ProfilesOf(regions), clock_.Now()};
+  if (AnyTakesWord(regions)) evidence.attestations = Attestations(caches_.attestations.List(), &book_);
+  std::vector<std::string> names;
+  for (const auto& node : caches_.nodes.List()) {
+    if (node->region_label == region || evidence.now < node->AwaitsLocationUntil()) continue;
+    const RegionPtr claim = Claim(*node, claimants, evidence);
+    if (!claim || claim->meta.key.name != region) names.push_back(node->meta.key.name);
+  }
+  std::ranges::sort(names);
+  return names;
+}
+
 bool RegionNodes::Search(const std::string& region, WallTime now) {
   const auto regions = caches_.RegionsByAge();
   const auto nodes = caches_.nodes.List();

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "operator/cache/caches.h"
 #include "operator/perimeter/qualification/attestation_book.h"
@@ -23,6 +24,9 @@ class RegionNodes {
   RegionNodes(const cache::Caches& caches, const Clock& clock, AttestationBook& book)
       : caches_(caches), clock_(clock), book_(book) {}
   bool AnyOf(const std::string& region);
+  // Returns the nodes that are known to be outside the region, sorted. A node that only waits for its label, or for its
+  // cloud controller, is not among them, and neither is one that was deleted. The answer is not kept.
+  std::vector<std::string> Outside(const std::string& region) const;
 
  private:
   void ForgetWhatIsOld(WallTime now);

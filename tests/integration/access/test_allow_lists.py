@@ -34,7 +34,7 @@ CLOSED = {
         "exemptNamespaces", "hosting.attestation.authorities", "hosting.locations.zones", "images.released", "keys.allowedKeys",
         "keys.allowedStores", "network.ingressAnnotations", "network.loadBalancerAnnotations", "network.loadBalancerClasses",
         "network.podNetworks", "storage.inlineDrivers", "tenantKeys.returning", "tenantKeys.returning.otherKeyUIDs", "unrestricted",
-        "access.support.approvers", "exceptions",
+        "access.support.approvers", "exceptions", "exceptions.access", "exceptions.checks", "access.reviewed.admins", "access.reviewed.controllers",
         "access.identity.except", "access.identity.issuers", "access.support.staff", "storage.encryptingDrivers", "storage.encryptingDrivers.values",
     ],
     "hostingprofiles": ["locations", "locations.zones"],

@@ -21,6 +21,7 @@ from lib.workloads import pod, pod_spec
 
 FLUX = "system:serviceaccount:flux-system:acme"
 IN_REGION = {"rempart.node-restriction.kubernetes.io/region": "france"}  # only Kubernetes 1.36 and newer add it
+CLAIMS = ("verified", "level", "groups")  # a boolean, a number and a list
 MAP = {"metadata": {"name": "settings"}}
 
 
@@ -59,9 +60,10 @@ class Site:
         self.identity["except"] += ["group:system:masters", f"user:{FLUX}"]
         for issuer in self.identity["issuers"]:
             issuer["url"] = self.oidc.urls[issuer["name"]]
-        foreign = {"name": "foreign", "usernamePrefix": "foreign:", "url": self.oidc.urls["foreign"]}
+        foreign = {"name": "foreign", "usernamePrefix": "foreign:", "url": self.oidc.urls["foreign"],
+                   "require": {f"rempart.dev/{claim}": ["any"] for claim in CLAIMS}}
         config = printed_authenticators(self.identity["issuers"][:2])
-        config["jwt"] += printed_authenticators([self.identity["issuers"][2], foreign], "--mappings-only")["jwt"]
+        config["jwt"] += printed_authenticators([self.identity["issuers"][2], foreign], "--mappings-only", "--required-claim=verified=true")["jwt"]
         self.cluster = stack.enter_context(Cluster("identity", audit_policy=ROOT / "deploy/audit/audit-policy.yaml",
                                                    env={"CLUSTER_AUTHENTICATION": write_file(config), "SSL_CERT_FILE": self.oidc.ca}))
         self.api = self.cluster.api
@@ -213,12 +215,66 @@ def test_admin_without_a_login_keeps_the_region_but_not_its_namespaces(site: Sit
     assert "needs rempart.dev/amr=otp" in site.weak.rempart("identity", "check", "-f", manifest, status=1).stderr
 
 
+def test_enforce_first_lists_who_would_be_denied(site: Site, cleanup: ExitStack) -> None:
+    for kind, name, namespace in (("ClusterRoleBinding", "scaler", ""), ("RoleBinding", "reader", "acme"), ("ClusterRole", "evict", "")):
+        cleanup.callback(site.api.delete, kind, name, namespace)
+    site.cluster.kubectl("create", "clusterrole", "evict", "--verb=create", "--resource=pods/eviction")
+    bind_users(site.api, "", "scaler", "evict", "node-scaler", "break-glass", "acme:anne")
+    bind_users(site.api, "acme", "reader", "view", "auditor")
+    result = site.cluster.rempart("identity", "enforce", "france", "--dry-run", status=1)
+    assert "confirm with --yes" in result.stderr
+    listed = set(re.findall(r"^((?:user|group):\S+) ", result.stdout, re.MULTILINE))
+    assert listed == {"user:node-scaler", "user:system:serviceaccount:acme:ci", "group:foreign:people"}, result.stdout
+    assert "the token of Secret acme/old-token" in result.stdout
+
+
+def assert_ordinary_users_can_check(site: Site) -> None:
+    assert "admit your login as acme:anne" in site.anne.rempart("identity", "check", "france", "-n", "acme").stdout
+    assert "you (lenient:bob) are locked out" in site.weak.rempart("identity", "check", "-n", "acme", status=1).stderr
+
+
+def test_check_needs_no_permission_on_the_region(site: Site) -> None:
+    assert_ordinary_users_can_check(site)
+    assert "choose one of yours with -n" in site.anne.rempart("identity", "check", "france", status=2).stderr
+    assert "no identity rules of region spain" in site.anne.rempart("identity", "check", "spain", "-n", "acme", status=2).stderr
+    assert "no identity rules apply" in site.cluster.rempart("identity", "check", "-n", "flux-system", status=2).stderr
+    assert "rejects your login" in site.login("customers", "anne", "pwd").rempart("identity", "check", "france", status=1).stderr
+    assert site.api.find("ConfigMap", "rempart-identity-check", "acme") is None
+
+
+def test_issuer_says_what_proves_its_login(site: Site, cleanup: ExitStack) -> None:
+    """An admin can impersonate a login with any extras."""
+    def writes(name: str, *extras: str) -> bool:
+        user = {"as": f"office:{name}", "as-groups": ["foreign:people"], "as-user-extra": {key: [known[key]] for key in extras}}
+        config = yaml.safe_load(site.cluster.kubectl("config", "view", "--minify", "--flatten").stdout)
+        config["users"][0]["user"] |= user
+        return site.cluster.kubectl("create", "configmap", "try", "-n", "acme", "--dry-run=server", "--kubeconfig", write_file(config),
+                                    status=None).status == 0
+
+    issuer, token_id = "rempart.dev/iss", "authentication.kubernetes.io/credential-id"
+    known = {issuer: "https://office.example", token_id: "JTI=1"}
+    cleanup.callback(site.configure)
+    added = [{"name": name, "usernamePrefix": f"office:{name}", "url": known[issuer], **proof}
+             for name, proof in (("any", {}), ("id", {"proof": "TokenID"}), ("claim", {"proof": "IssuerClaim"}))]
+    site.configure(issuers=[*site.identity["issuers"], *added])
+    wait_until("the new issuers", lambda: writes("any", issuer))
+    assert {name: [writes(name), writes(name, token_id), writes(name, issuer)] for name in ("any", "id", "claim")} == {
+        "any": [False, True, True], "id": [False, True, False], "claim": [False, False, True]}
+
+
+def test_boolean_and_number_claims_reach_admission(site: Site) -> None:
+    review = site.login("foreign", "carl", "pwd").api.call("POST", "/apis/authentication.k8s.io/v1/selfsubjectreviews", {})
+    extras = review["status"]["userInfo"]["extra"]
+    assert [extras.get(f"rempart.dev/{claim}") for claim in CLAIMS] == [["true"], ["2"], ["people"]]
+
+
 def test_identity_has_its_own_mode(site: Site, cleanup: ExitStack) -> None:
     cleanup.callback(site.configure)
     abroad = {"metadata": {"name": "web"}, "spec": pod_spec(nodeName="de-fra-1-a")}
     for mode in ("Warn", "Audit"):
         site.configure(mode)
         assert write(site.weak.api).ok
+        assert_ordinary_users_can_check(site)
         assert_denied(site.weak.api.send("POST", f"{CORE}/pods", abroad, dryRun="All"), "RP-101")
         assert "RP-714" in field(site.api.get("SovereignRegion", "france"), "status.gate.notProbed")
     site.weak.api.call("POST", f"{CORE}/secrets", {"metadata": {"name": "audited"}})

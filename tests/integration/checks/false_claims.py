@@ -25,7 +25,7 @@ class Case:
     fault: Fault
     results: Results
     exit_status: int = 0
-    alerts: tuple[str, ...] = ()  # besides those of the checks
+    alerts: tuple[str, ...] = ()  # default: any one alert
     as_operator: bool = False  # the plugin has only the operator's RBAC permissions
 
 
@@ -151,7 +151,7 @@ def destroyed_key_is_restored(site: Installation, repair: ExitStack) -> None:
 
 NEXT_WEEK = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=7)).strftime("%Y-%m-%dT%H:%M:%SZ")
 FRANKFURT = {"topology.kubernetes.io/region": "de-fra", "topology.kubernetes.io/zone": "de-fra-1"}
-OPERATOR_DOWN = ("RempartOperatorDown", "RempartChecksNotReported")
+OPERATOR_DOWN = ("RempartOperatorDown",)
 OPEN_TO_ALL = {"tenant-isolation": VIOLATED, "support-consent": VIOLATED}
 KEYS_LABELS = {"app.kubernetes.io/part-of": "rempart", "app.kubernetes.io/component": "keys"}
 KEYS_WITHOUT_SERVICE = {
@@ -179,7 +179,7 @@ CASES = {
     "pin_file_is_overwritten": Case(pin_file_is_overwritten, {"key-service-risks": VIOLATED}),
     "destroyed_key_is_restored": Case(destroyed_key_is_restored, {"key-erasure": VIOLATED}),
     "node_is_in_frankfurt": Case(patch("Node", "fr-par-1-a", {"metadata": {"labels": FRANKFURT}}),
-                                 {"placement": VIOLATED, "data-in-eu": VIOLATED}, 1, ("RempartPodsOutside",)),
+                                 {"placement": VIOLATED, "data-in-eu": VIOLATED}, 1, ("RempartPodsOutside/placement",)),
     "own_pod_runs_in_frankfurt": Case(create(own_pod("rempart-2", "de-fra-1-a")), {"own-pods": VIOLATED}),
     "image_is_withdrawn": Case(region(images={"released": None}), {"rules": VIOLATED, "staged-updates": VIOLATED, "waves": VIOLATED}),
     "old_policy_allows_more_egress": Case(region(network={"egress": [{"cidr": "10.2.0.0/16"}]}), {"egress": VIOLATED}),
@@ -207,6 +207,10 @@ CASES = {
     "default_account_is_cluster_admin": Case(bind("cluster-admin", "User", "system:serviceaccount:default:default"), {"tenant-isolation": VIOLATED}),
     "releases_cannot_be_listed": Case(revoke("list", "releases"), {"expiry": UNKNOWN}, as_operator=True),
     "service_is_pruned": Case(create(KEYS_WITHOUT_SERVICE), {"key-service": VIOLATED, "local-keys": UNKNOWN}, 1),
+    "tenants_people_get_a_cluster_role_binding": Case(bind("admin", "Group", "customers:acme"), {"tenant-isolation": VIOLATED}),
+    "unexplained_controller_edits_kube_system": Case(bind("edit", "User", "system:serviceaccount:backup:agent", "kube-system"),
+                                                     {"tenant-isolation": UNKNOWN}),
+    "support_issuers_engineer_keeps_a_role": Case(bind("edit", "User", "staff:sam", "acme"), {"support-consent": VIOLATED}),
     "staff_can_read_logs": Case(bind("view", "Group", "support"), {"support-consent": VIOLATED}),
     "certificate_user_reads_secrets": Case(bind("edit", "User", "contractor", "acme"),
                                            {"local-identity": VIOLATED, "mfa": VIOLATED, "separate-issuers": VIOLATED}),

@@ -2,9 +2,10 @@
 import shutil
 from contextlib import ExitStack
 
-from lib.api import Object
+from lib.api import Object, field
 from lib.chart import NAMESPACE, RBAC_KINDS, render
-from lib.cluster import Cluster
+from lib.checks import HOLDS, NOT_CONFIGURED, Results, metric_results, report_results, status_results
+from lib.cluster import Cluster, ClusterClient
 from lib.key_consents import ADMIN, TENANT, Key, grant_roles
 from lib.key_service import KeyService
 from lib.monitoring import ON
@@ -31,7 +32,8 @@ SPEC: Object = {
     "storage": {"classes": ["encrypted"], "requireEncryption": True},
     "network": {"egress": [{"cidr": "10.0.0.0/8"}]},
     "keys": {"externalStores": "Deny"}, "tenantKeys": {"destructionDelay": "1s"},
-    "access": {"support": {"staff": ["group:support"], "approvers": ["group:tenants"]}, "identity": IDENTITY},
+    "access": {"support": {"staff": ["group:support"], "approvers": ["group:tenants"]}, "identity": IDENTITY,
+               "reviewed": {"admins": [f"user:{ADMIN}"]}},
 }
 EGRESS_POLICY = """
 apiVersion: networking.k8s.io/v1
@@ -110,3 +112,31 @@ class Installation:
             return http_get(self._port, "/metrics")[1]
         except NO_ANSWER:
             return None
+
+
+def wait_for_metrics(site: Installation, expected: Results) -> str:
+    def describe() -> str:
+        return f"{expected}; the operator has {field(site.api.get('SovereignRegion', 'france'), 'status.checks.results')}"
+
+    return wait_until(describe, lambda: (text := site.scrape() or "") and expected.items() <= metric_results(text).items() and text or None)
+
+
+def wait_for_plugin(user: ClusterClient, expected: Results, exit_status: int) -> None:
+    def shown() -> bool:
+        status, results = status_results(user, "--secrets-timeout=0")
+        assert (status, {check: results[check] for check in expected}) == (exit_status, expected)
+        results = report_results(user)
+        assert {check: results[check] for check in expected} == expected
+        return True
+
+    wait_until("status and the report", shown, retry=(AssertionError,), interval=1)
+
+
+def wait_until_green(site: Installation) -> str:
+    """Returns the operator's metrics."""
+    checks = wait_until("the operator's checks", lambda: metric_results(site.scrape() or ""))
+    green = dict.fromkeys(checks, HOLDS) | {"key-erasure": NOT_CONFIGURED}  # it holds only after 21 days of notice
+    wait_for_metrics(site, green)
+    wait_for_plugin(site.cluster, green, 0)
+    site.api.wait_for_condition("SovereignRegion", "france", "ChecksPassed")
+    return wait_for_metrics(site, green)

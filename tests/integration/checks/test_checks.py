@@ -1,51 +1,14 @@
 """Makes each claim false. `status`, the report, the region's condition and the chart's alerts must show it, and recover."""
-from collections.abc import Iterator
 from contextlib import ExitStack
 
 import pytest
 from false_claims import CASES, OPERATOR_DOWN, bind, create, region, stop
-from green_installation import Installation
+from green_installation import Installation, wait_for_metrics, wait_for_plugin, wait_until_green
 
-from lib.api import condition, field
-from lib.checks import HOLDS, NOT_CONFIGURED, Results, firing_alerts, metric_results, report_results, status_results
-from lib.cluster import Cluster, ClusterClient
+from lib.api import condition
+from lib.checks import HOLDS, NOT_CONFIGURED, firing_alerts
+from lib.cluster import ClusterClient
 from lib.wait import wait_until
-
-
-@pytest.fixture(scope="module")
-def site() -> Iterator[Installation]:
-    with Cluster("checks", without=["scheduler"]) as cluster, ExitStack() as stack:
-        installation = Installation(cluster, stack)
-        wait_until_green(installation)
-        yield installation
-
-
-def wait_for_metrics(site: Installation, expected: Results) -> str:
-    def describe() -> str:
-        return f"{expected}; the operator has {field(site.api.get('SovereignRegion', 'france'), 'status.checks.results')}"
-
-    return wait_until(describe, lambda: (text := site.scrape() or "") and expected.items() <= metric_results(text).items() and text or None)
-
-
-def wait_for_plugin(user: ClusterClient, expected: Results, exit_status: int) -> None:
-    def shown() -> bool:
-        status, results = status_results(user, "--secrets-timeout=0")
-        assert (status, {check: results[check] for check in expected}) == (exit_status, expected)
-        results = report_results(user)
-        assert {check: results[check] for check in expected} == expected
-        return True
-
-    wait_until("status and the report", shown, retry=(AssertionError,), interval=1)
-
-
-def wait_until_green(site: Installation) -> str:
-    """Returns the operator's metrics."""
-    checks = wait_until("the operator's checks", lambda: metric_results(site.scrape() or ""))
-    green = dict.fromkeys(checks, HOLDS) | {"key-erasure": NOT_CONFIGURED}  # it holds only after 21 days of notice
-    wait_for_metrics(site, green)
-    wait_for_plugin(site.cluster, green, 0)
-    site.api.wait_for_condition("SovereignRegion", "france", "ChecksPassed")
-    return wait_for_metrics(site, green)
 
 
 def test_green_installation_fires_no_alert(site: Installation) -> None:
@@ -57,16 +20,16 @@ def test_green_installation_fires_no_alert(site: Installation) -> None:
 @pytest.mark.parametrize("name", CASES)
 def test_false_claim_shows_everywhere_and_recovers(site: Installation, name: str) -> None:
     case, before = CASES[name], site.scrape() or ""
-    alerts, broken = set(case.alerts), None
+    broken = None
     with ExitStack() as repair:
         case.fault(site, repair)
         if case.alerts != OPERATOR_DOWN:
             broken = wait_for_metrics(site, case.results)
-            alerts |= {f"RempartCheck{result}/{check}" for check, result in case.results.items()}
             site.api.wait_for("SovereignRegion", "france", lambda one: condition(one, "ChecksPassed")["status"] != "True", what="to fail a check")
         wait_for_plugin(ClusterClient(site.as_operator) if case.as_operator else site.cluster, case.results, case.exit_status)
     after = wait_until_green(site)
-    assert alerts <= firing_alerts(before, broken)
+    alerts = firing_alerts(before, broken)
+    assert alerts == set(case.alerts) if case.alerts else len(alerts) == 1, f"one cause must fire one alert, not {alerts}"
     assert not alerts & firing_alerts(broken or before, after)
 
 

@@ -57,7 +57,7 @@ def test_denied_watch_shows_everywhere_and_recovers(installed: Cluster) -> None:
                      what="to name the watch", timeout=90 + TIMEOUT)
         status, results = status_results(installed)
         assert (status, results["region"], report_results(installed)["region"]) == (1, VIOLATED, VIOLATED)
-        assert "RempartCheckViolated/region" in firing_alerts(before, http_get(port, "/metrics")[1])
+        assert firing_alerts(before, http_get(port, "/metrics")[1]) - {"RempartOperatorDown"} == {"RempartCheckViolated/region"}  # it has no Lease
 
         api.patch("ClusterRole", "rempart", {"rules": role["rules"]})
         wait_for_results(port, "the recovery", {HOLDS, NOT_CONFIGURED})

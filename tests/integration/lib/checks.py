@@ -4,7 +4,7 @@ import json
 import re
 from collections.abc import Sequence
 
-from lib.api import Objects
+from lib.api import Object, Objects
 from lib.chart import render
 from lib.cluster import ClusterClient
 from lib.monitoring import ON, rule_file, target_labels
@@ -29,6 +29,11 @@ def report_results(user: ClusterClient) -> Results:
     failing = [check for check, result in results.items() if result == VIOLATED or (result == UNKNOWN and check != "secrets-encryption")]
     assert not failing or "✔ The rules are enforced" not in page, f"the report is green in spite of {failing}"
     return results
+
+
+def history_of(user: ClusterClient, *flags: str) -> Object:
+    """Returns the history of the first region, as `report -o json` has it."""
+    return json.loads(user.rempart("report", "-o", "json", *flags).stdout)["regions"][0]["history"]
 
 
 def metric_results(metrics: str) -> Results:

@@ -20,20 +20,7 @@ from lib.workloads import pod_spec, workload
 Times = dict[str, float]
 SELECTOR = re.compile(r"(\w+)\{([^{}]*)\}")
 RELEASE_STATES = ("Pending", "Waiting", "RollingOut", "Paused", "GoingBack", "WentBack", "Stopped")
-# Denies the self-test's pods before Rempart's policies can admit them.
-BLOCKER = """
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: {name: no-pods}
-spec:
-  matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]}
-  validations: [{expression: "false"}]
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata: {name: no-pods}
-spec: {policyName: no-pods, validationActions: [Deny]}
-"""
+INCONCLUSIVE = 'ALERTS{alertname="RempartCheckUnknown", check="admission-policies"}'
 
 
 def create_releases(api: Api) -> None:
@@ -81,12 +68,13 @@ def history(site: Installation) -> Times:
     times = {"no leader": site.wait_for('ALERTS{alertname="RempartOperatorDown"}')}
     site.api.delete("Release", "")
 
-    blocker = site.api.apply(BLOCKER)
+    rules = site.api.get("ClusterRole", "rempart")["rules"]
+    site.api.patch("ClusterRole", "rempart", {"rules": [one for one in rules if "pods/binding" not in one["resources"]]})
     enforce_and_attest(site.cluster)
     site.api.patch("Lease", "rempart-operator", {"spec": {"holderIdentity": ""}}, NAMESPACE)
-    times["self-test fails"] = site.wait_for('ALERTS{alertname="RempartSelfTestFailing"}')
-    for one in blocker:
-        site.api.delete(one["kind"], one["metadata"]["name"])
+    other_alert = 'ALERTS{alertname="RempartSelfTestFailing"}'
+    times["self-test fails"] = site.wait_for(f"{INCONCLUSIVE} and on () rempart_gate_probe_failed unless on () {other_alert}")
+    site.api.patch("ClusterRole", "rempart", {"rules": rules})
     site.wait_for("rempart_gate_self_test_held_timestamp_seconds and on () rempart_violations")
     site.api.create(workload("Deployment", "denied", pod_spec(hostPID=True)), "acme")
     site.wait_for('ALERTS{alertname="RempartPodsDenied", workload="Deployment acme/denied", rule="RP-706"}')
@@ -115,7 +103,10 @@ def check_query(site: Installation, owner: str, expr: str, shown: list[str]) -> 
     assert selectors and not bare, f"{owner}: these select the series of every installation: {bare}"
     grouped = [label for labels in re.findall(r"\b(?:by|on) \(([^)]+)\)", expr) for label in labels.split(", ")]
     for metric, matchers in selectors:
-        series = site.series(f"{metric}{{{matchers}}}")
+        if metric == "ALERTS":  # Prometheus' own; tests/chart/alerts.yaml has cases for these
+            continue
+        # Only a pod outside the region gives `rules` a cause here. The suite checks has one.
+        series = site.series(f"""{metric}{{{matchers.removesuffix(', check="rules"')}}}""")
         assert series, f"{owner}: no program exports {metric}{{{matchers}}}"
         for label, alternatives in re.findall(r'(\w+)=~"([-\w|]+)"', matchers):
             missing = set(alternatives.split("|")) - {one[label] for one in series}
@@ -131,10 +122,9 @@ def test_standbys_raise_operator_down_and_export_no_leader_gauges(site: Installa
     assert not site.query('{__name__=~"rempart_(region_.*|violations|gate_.*|.*_timestamp_seconds)"}', time=history["no leader"])
 
 
-def test_failing_self_test_raises_its_alert_until_it_passes(site: Installation, history: Times) -> None:
-    alert = 'ALERTS{alertname="RempartSelfTestFailing"}'
-    assert site.query(alert, time=history["self-test fails"])
-    site.wait_for(f"absent({alert})")
+def test_inconclusive_self_test_raises_one_warning_until_it_passes(site: Installation, history: Times) -> None:
+    assert site.query(f'count({INCONCLUSIVE}) == count(ALERTS{{alertname="RempartCheckUnknown"}})', time=history["self-test fails"])
+    site.wait_for(f"absent({INCONCLUSIVE})")
 
 
 def test_signed_ledger_is_one_record_ahead(site: Installation) -> None:

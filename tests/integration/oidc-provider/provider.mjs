@@ -18,11 +18,11 @@ async function logIn(provider, request, response) {
 for (const port of ports) {
   const provider = new Provider(`https://127.0.0.1:${port}`, {
     clients: [{ client_id: "kubernetes", token_endpoint_auth_method: "none", redirect_uris: ["http://127.0.0.1/callback"] }],
-    claims: { openid: ["sub", "amr", "groups", "jti"] },
+    claims: { openid: ["sub", "amr", "groups", "jti", "verified", "level"] },
     conformIdTokenClaims: false,
     cookies: { keys: [randomUUID()] },
     features: { devInteractions: { enabled: false } },
-    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups: ["people"], jti: randomUUID() }) }),
+    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups: ["people"], jti: randomUUID(), verified: true, level: 2 }) }),
     jwks: { keys: [generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ format: "jwk" })] },
   });
   const serve = provider.callback();

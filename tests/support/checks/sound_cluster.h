@@ -45,6 +45,7 @@ inline Facts SoundCluster() {
       "images": {"requireRelease": true}, "storage": {"classes": ["local"], "requireEncryption": true}, "keys": {},
       "network": {"egress": [{"cidr": "10.0.0.0/8"}]},
       "access": {"support": {"staff": ["group:support", "user:sam"], "approvers": ["group:tenants"]},
+        "reviewed": {"admins": ["group:admins"]},
         "identity": {"enforcement": "Enforce", "supportIssuer": "staff", "issuers": [
           {"name": "customers", "usernamePrefix": "acme:", "url": "https://a", "require": {"rempart.dev/amr": ["otp"]}},
           {"name": "staff", "usernamePrefix": "staff:", "url": "https://b", "require": {"rempart.dev/acr": ["mfa"]}}]}}},

@@ -43,6 +43,7 @@ constexpr auto kSkippedPaths = std::to_array<std::string_view>({
     ".threshold",
     ".quorum",
     ".supportIssuer",
+    ".proof",
     ".operator",
     "spec.operations[0]",
     "allow[0].serviceAccount",
@@ -52,6 +53,7 @@ constexpr auto kSkippedPaths = std::to_array<std::string_view>({
     // The decoder of their kind does not validate them.
     "spec.pause",
     "spec.exceptions",
+    "spec.access.reviewed",
     "spec.tenantKeys",
     "spec.destroy",
     "spec.template",
@@ -173,7 +175,8 @@ network: {egress: [{cidr: 192.0.2.0/24, ports: [{port: 1}]}]}
 keys: {allowedStores: [vault], providers: [{name: vault}]}
 access:
   support: {staff: ["user:sam"], approvers: ["user:alice"]}
-  identity: {issuers: [{name: acme, usernamePrefix: "acme:", require: {rempart.dev/amr: [mfa]}}]}
+  identity: {issuers: [{name: acme, usernamePrefix: "acme:", require: {rempart.dev/amr: [mfa]}, mfaValues: {rempart.dev/acr: [gold]}}]}
+  reviewed: {admins: ["group:ops"], controllers: ["user:eks:addon-manager"]}
 )yaml";
 
 constexpr const char* kProfileExample = R"yaml(

@@ -229,10 +229,67 @@ TEST(Checks, IsolationFailsWhereRbacLetsEveryPodIn) {
   EXPECT_EQ(with("", {"User", "", "system:serviceaccount:acme:default"}), "Violated");
   EXPECT_EQ(with("kube-system", {"ServiceAccount", "acme", "default"}), "Violated");
   EXPECT_EQ(with("", {"ServiceAccount", "default", "default"}), "Violated");
-  EXPECT_EQ(with("", {"ServiceAccount", "kube-system", "default"}), "Holds");
-  EXPECT_EQ(with("", {"ServiceAccount", "argocd", "controller"}), "Holds");
+  EXPECT_EQ(with("", {"ServiceAccount", "kube-system", "default"}), "Unknown") << "unexplained";
+  EXPECT_EQ(with("", {"ServiceAccount", "argocd", "controller"}), "Unknown");
   EXPECT_EQ(with("acme", {"ServiceAccount", "acme", "default"}), "Holds");
   EXPECT_EQ(with("elsewhere", {"Group", "", "system:authenticated"}), "Holds");
+}
+
+TEST(Checks, OfTheChecksThatFailForOneCauseOneHasNone) {
+  const auto not_ready = [](const char* reason, const char* self_tested, const char* more) {
+    return fmt::format(R"({{"status": {{{2} "conditions": [{{"type": "Ready", "status": "False", "reason": "{0}"}},
+      {{"type": "SelfTested", "status": "{1}", "reason": "{3}"}}]}}}})",
+                       reason, self_tested, more, *self_tested == 'F' ? reason : "Proven");
+  };
+  const std::vector<std::pair<std::string, std::string_view>> cases = {
+      {not_ready("NotProven", "False", ""), "admission-policies Unknown"},
+      {not_ready("ProbeAdmitted", "False", ""), "admission-policies Violated"},
+      {not_ready("WatchFailing", "True", ""), "region Violated"},
+      {not_ready("PodsOutside", "True", R"("podsOutside": 1, "violations": [{"rule": "RP-101", "count": 1}],)"),
+       "placement Violated"},
+      {not_ready("LossHeld", "True",
+                 R"("podsOutside": 1, "hold": {"nodes": 2}, "violations": [{"rule": "RP-101", "count": 1}],)"),
+       "region Violated"},
+      {R"({"status": {"checks": {"time": "2026-12-01T09:00:00Z"}}})", "operator Violated"},
+      {R"({"status": {"audit": {"outdated": true}}})", "audit Unknown"},
+      {R"({"status": {"violations": [{"rule": "RP-303", "count": 1}, {"rule": "RP-706", "count": 1}]}})",
+       "rules Violated"},
+      {R"({"status": {"namespaces": {"mislabelled": [{"name": "a", "region": "frnace"}]}}})", "namespaces Violated"},
+      {R"({"spec": {"pause": {"since": "2026-12-01T10:00:00Z", "until": "2026-12-01T11:00:00Z", "reason": "x"}}})",
+       "region Violated"}};
+  for (const auto& [patch, root] : cases) {
+    std::vector<std::string> roots;
+    for (const auto& [check, verdict] : VerdictsOf(Patched(patch))) {
+      if (!verdict.needs_attention()) continue;
+      if (verdict.cause().empty()) {
+        roots.push_back(fmt::format("{} {}", check->id, NameOf(verdict.result())));
+      } else if (verdict.result() == CheckResult::kUnknown) {
+        EXPECT_THAT(verdict.message(),
+                    ::testing::EndsWith(fmt::format("See the check {}.", root.substr(0, root.find(' ')))))
+            << check->id;
+      }
+    }
+    EXPECT_THAT(roots, ::testing::ElementsAre(root)) << patch;
+  }
+}
+
+TEST(Checks, ANodeThatJustJoinedOrLeftIsNoViolation) {
+  Facts facts = Patched(R"({"status": {"outside": [{"node": "frankfurt-1"}]}})");
+  facts.nodes.push_back({"paris-3", "", "fr-par-1"});
+  for (const auto& [node, result] :
+       {std::pair("paris-3", "Unknown"), {"deleted", "Unknown"}, {"frankfurt-1", "Violated"}}) {
+    facts.own_pods["rempart-2"] = node;
+    facts.pods["acme"] = {{node, 1}};
+    EXPECT_EQ(ResultOf(facts, "own-pods"), result) << node;
+    EXPECT_EQ(ResultOf(facts, "placement"), result) << node;
+  }
+}
+
+TEST(Checks, APolicyThatTheOperatorMayBeWritingIsNoViolation) {
+  Facts facts = SoundCluster();
+  facts.policies.insert("france.cordonedpods-1.rempart.dev");
+  EXPECT_EQ(ResultOf(facts, "admission-policies"), "Unknown");
+  EXPECT_EQ(ResultOf(facts, "admission-policies", Now() + 5min), "Violated") << "without an operator";
 }
 
 TEST(Checks, OnlyALiveOperatorStandsInForAnUnreadableList) {

@@ -37,6 +37,19 @@ TEST(IdentityChecks, OnlyAKnownSecondFactorIsMfa) {
   EXPECT_EQ(Results(With("/issuers/0/require", R"({"rempart.dev/amr": ["otp", "pwd"]})")), "Holds Violated Holds");
 }
 
+TEST(IdentityChecks, AnIssuerCanDeclareWhichValuesMeanMfaButNotAPassword) {
+  const auto with = [](const char* require, const char* declared) {
+    Facts facts = With("/issuers/0/require", require);
+    facts.regions.front()["spec"]["access"]["identity"]["issuers"][0]["mfaValues"] = Json::parse(declared);
+    return Results(facts);
+  };
+  const char* gold = R"({"rempart.dev/acr": ["gold"]})";
+  EXPECT_EQ(with(R"({"rempart.dev/acr": ["gold", "eidas2"]})", gold), "Holds Holds Holds");
+  EXPECT_EQ(with(R"({"rempart.dev/acr": ["gold", "eidas1"]})", gold), "Holds NotConfigured Holds");
+  EXPECT_EQ(with(R"({"rempart.dev/amr": ["gold"]})", gold), "Holds NotConfigured Holds");
+  EXPECT_EQ(with(R"({"rempart.dev/amr": ["pwd"]})", R"({"rempart.dev/amr": ["pwd"]})"), "Holds Violated Holds");
+}
+
 TEST(IdentityChecks, IssuersDifferByTheirUrls) {
   EXPECT_EQ(Results(With("/issuers/0/url", R"("https://b")")), "Holds Holds Violated");
   EXPECT_EQ(Results(With("/issuers/0/url", "null")), "Holds Holds Unknown");

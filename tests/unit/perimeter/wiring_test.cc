@@ -84,7 +84,7 @@ struct WiringTest : ::testing::Test {
   perimeter::QualificationMemory qualification{services};
   perimeter::GateControllers gate{services, [](const std::stop_token&) { return Result<std::string>("operator"); }};
   perimeter::NodeControllers nodes{services, qualification, gate};
-  audit::AuditControllers audit{services, gate, 5min};
+  audit::AuditControllers audit{services, gate, qualification.region_nodes, 5min};
   workload::WorkloadControllers workloads{services, qualification, {}};
 };
 

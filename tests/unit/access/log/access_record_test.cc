@@ -87,8 +87,10 @@ std::string VerdictOf(const std::vector<AuditEvent>& events) {
 }
 
 TEST(AccessRecord, OneMethodIsNotMfa) {
-  for (const char* methods : {"", "pwd", "otp", "pwd,sms"}) EXPECT_FALSE(ShowsMfa({.methods = methods})) << methods;
-  for (const char* methods : {"mfa", "pwd,otp"}) EXPECT_TRUE(ShowsMfa({.methods = methods})) << methods;
+  for (const char* methods : {"", "pwd", "otp", "pwd,sms"})
+    EXPECT_FALSE(ShowsMfa({.login = {.methods = methods}}, nullptr)) << methods;
+  for (const char* methods : {"mfa", "pwd,otp"})
+    EXPECT_TRUE(ShowsMfa({.login = {.methods = methods}}, nullptr)) << methods;
 }
 
 TEST(AccessRecord, AWithheldCallerHasNoLogin) {

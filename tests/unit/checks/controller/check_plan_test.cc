@@ -55,6 +55,27 @@ TEST(PlanChecks, FixingAViolationInAuditModeSwitchesNothingOff) {
   EXPECT_TRUE(fixed.events.empty());
 }
 
+TEST(PlanChecks, SinceStartsAgainWithANewResultOrAfterAGap) {
+  Facts facts = SoundCluster();
+  const auto since = [&](WallTime now, const Json& patch = nullptr) {
+    Reconcile(facts, now, patch);
+    return ReadRegionStatus(facts.regions.front()).checks.at("placement").since;
+  };
+  EXPECT_EQ(since(Now()), Now());
+  EXPECT_EQ(since(Now() + 30s), Now());
+  EXPECT_EQ(since(Now() + 40s, {{"podsOutside", 1}}), Now() + 40s);
+  EXPECT_EQ(since(Now() + 5min), Now() + 5min);
+}
+
+TEST(PlanChecks, FieldsThatAnOlderCrdPrunesWaitForTheHeartbeat) {
+  Facts facts = SoundCluster();
+  Reconcile(facts, Now());
+  Json& checks = facts.regions.front()["status"]["checks"];
+  checks.erase("classifiedSince");
+  for (Json& one : checks["results"]) one.erase("since");
+  EXPECT_EQ(Reconcile(facts, Now() + 1s).status_patch, nullptr);
+}
+
 TEST(PlanChecks, ReplacesADamagedStatus) {
   for (const char* status : {R"({"status": null})", R"({"status": {"checks": 1, "conditions": "x"}})",
                              R"({"status": {"checks": {"time": [], "results": [3]}, "conditions": [1]}})"}) {

@@ -88,7 +88,7 @@ TEST(ReportFindings, WhatTheRegionLeavesOpenIsNotShown) {
   EXPECT_EQ(Open(Patched(R"({"spec": {"storage": null}})")), "10.1.a? 19.2.b?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"podSecurity": "Unmanaged"}})")), "9.7.a? 12.14.a?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"keys": null}})")), "10.5.c?");
-  EXPECT_EQ(Open(Patched(R"({"spec": {"access": null}})")), "9.7.d?");
+  EXPECT_EQ(Open(Patched(R"({"spec": {"access": null}})")), "9.7.a? 9.7.d?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"network": null}})")), "12.14.a?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"network": {"egress": [{"cidr": "0.0.0.0/0"}]}}})")), "12.14.a?");
   EXPECT_EQ(Open(Patched(R"({"spec": {"country": "CH"}})")), "19.2.b!");
@@ -146,9 +146,9 @@ TEST(ReportFindings, ConsentIsViolatedByStandingAccessOfStaff) {
     EXPECT_EQ(Html(facts).contains("✔ The rules are enforced"), Open(facts).empty());
     return Open(facts);
   };
-  EXPECT_EQ(with("", "secrets", "Group", "support"), "9.7.d!");
+  EXPECT_EQ(with("", "secrets", "Group", "support"), "9.7.a? 9.7.d!");
   EXPECT_EQ(with("acme", "secrets", "User", "sam"), "9.7.d!");
-  EXPECT_EQ(with("kube-system", "everything", "User", "sam"), "9.7.d!");
+  EXPECT_EQ(with("kube-system", "everything", "User", "sam"), "9.7.a? 9.7.d!");
   EXPECT_EQ(with("acme", "secrets", "Group", "system:authenticated"), "9.7.a! 9.7.d!");
   EXPECT_EQ(with("acme", "support-token", "User", "sam"), "");
   EXPECT_EQ(with("rempart-system", "named-proxy", "Group", "system:authenticated"), "");
@@ -156,7 +156,7 @@ TEST(ReportFindings, ConsentIsViolatedByStandingAccessOfStaff) {
   EXPECT_EQ(with("", "harmless", "User", "sam"), "");
   EXPECT_EQ(with("", "deleted", "User", "sam"), "");
   EXPECT_EQ(with("ungoverned", "secrets", "User", "sam"), "");
-  EXPECT_EQ(with("", "secrets", "Group", "sam"), "");
+  EXPECT_EQ(with("", "secrets", "Group", "sam"), "9.7.a?");
 }
 
 TEST(ReportFindings, SupportFromOutsideTheEuCountsOnceItIsApproved) {

@@ -24,7 +24,7 @@ struct ReportWithEvidence : testing::Test {
     deps.check_folder = [](const std::string& folder, const std::string& /*html_file*/) -> Status {
       return folder == "used" ? Fail(Error::Invalid("not empty")) : Status();
     };
-    deps.collect = [this](const std::string& folder, std::string_view page) {
+    deps.collect = [this](const std::string& folder, std::string_view page, const std::string& /*operator_namespace*/) {
       written[folder] = page;
       return CommandResult{"", "incomplete\n", 1};
     };

@@ -368,7 +368,7 @@ TEST_F(EvidenceVerify, ADamagedOrLaterIndexIsUnknown) {
     EditIndex([&](Json& index) { index[member] = Json::array({1}); });
     EXPECT_THAT(Problems(), ElementsAre("NoIndex index.json")) << member;
   }
-  EditIndex([](Json& index) { index["version"] = 2; });
+  EditIndex([](Json& index) { index["version"] = 3; });
   EXPECT_EQ(Verify().exit_code, 2);
   EXPECT_THAT(Verify().error, HasSubstr("upgrade kubectl-rempart"));
 }

@@ -149,6 +149,22 @@ TEST_F(SelfTestPlanTest, FailsIfNoNamespaceIsConclusiveAndKeepsLooking) {
   EXPECT_EQ(observed.last->problems, kInconclusive);
 }
 
+TEST_F(SelfTestPlanTest, ProbesThatAnotherControllerDeniesEverywhereAreSkippedIfOtherRulesWork) {
+  Write();
+  now += kGateSettles;
+  const Problems denied = {{ProbeProblem::Kind::kNotJudged, "RP-101", "no label", true}};
+  const auto in_both_namespaces = [&](const Problems& problems, std::size_t refused) {
+    memory = {};
+    const SelfTestResult first = AfterProbes(observed, Plan(), now, observed.written, problems, refused);
+    EXPECT_FALSE(first.told);
+    memory = first.memory;
+    return AfterProbes(observed, Plan(), now, observed.written, problems, refused);
+  };
+  EXPECT_TRUE(in_both_namespaces(denied, 1).skips_problems);
+  EXPECT_FALSE(in_both_namespaces(denied, 0).skips_problems);
+  EXPECT_FALSE(in_both_namespaces({denied.front(), kInconclusive.front()}, 1).skips_problems);
+}
+
 TEST_F(SelfTestPlanTest, AnAdmittedViolationIsToldBesideInconclusiveProbes) {
   Write();
   now += kGateSettles;

@@ -1,0 +1,61 @@
+// What the history of the checks consists of: spans of time during which something was true of a region. See
+// docs/history.md. Values; any thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "src/base/clock.h"
+
+namespace rempart::history {
+
+// The values of SpanKey::kind. They are stored: never rename one.
+inline constexpr char kRegionSpan[] = "region";          // it exists; name: its uid
+inline constexpr char kModeSpan[] = "mode";              // name: the field; value: Audit, Warn or Enforce
+inline constexpr char kPauseSpan[] = "pause";            // value: its planned end
+inline constexpr char kExceptionSpan[] = "exception";    // name: its own; value: what it allows, and until when
+inline constexpr char kNamespaceSpan[] = "namespace";    // it is governed
+inline constexpr char kCheckSpan[] = "check";            // name: its id; value: its result
+inline constexpr char kUnobservedSpan[] = "unobserved";  // name: one of the following
+inline constexpr char kRestart[] = "Restart", kInterruption[] = "Interruption", kRestore[] = "Restore",
+                      kDamage[] = "Damage", kStopped[] = "Stopped", kNotRecorded[] = "NotRecorded";
+
+struct SpanKey {
+  std::string region, kind;
+  std::string name{}, value{};
+  // Of a check: "" for the result that all tenants share, or the namespace of a finding. The region's result is the
+  // worst of these.
+  std::string ns{};
+  std::string rule{};  // of a finding of the check `rules`
+  auto operator<=>(const SpanKey&) const = default;
+};
+
+// What was known when a span started.
+struct SpanNote {
+  std::string message{};
+  std::string cause{};  // see checks::Verdict::cause
+};
+
+struct Span {
+  SpanKey key;
+  SpanNote note{};
+  WallTime start{};
+  std::optional<WallTime> end{};
+  bool deleted = false;  // it ended because its namespace or its region was deleted
+  // A result that comes and goes is merged into one span: it returned after less than `window` each time.
+  Duration window{};
+  std::int64_t count = 1;
+  Duration active{};  // how long it had that result in all, if `count` is above 1
+};
+
+// All that is true of one region, from `time` to `until`.
+struct Observation {
+  std::string region;
+  WallTime time{}, until{};
+  std::map<SpanKey, SpanNote> spans{};  // empty if the region is gone
+};
+
+}  // namespace rempart::history

@@ -1,0 +1,131 @@
+#include "operator/checks/history/store.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/api/names.h"
+#include "src/base/json_members.h"
+#include "src/base/printable.h"
+#include "src/crypto/base64.h"
+#include "src/crypto/digest.h"
+#include "src/kube/list.h"
+#include "src/zstd/zstd.h"
+
+namespace rempart::history {
+namespace {
+
+constexpr std::size_t kFullSegmentBytes = 64 * 1024;
+constexpr std::size_t kMaxStoredBytes = 512 * 1024 * 1024;  // compressed; etcd's default quota is 2 GiB
+constexpr char kSegmentKey[] = "entries.jsonl.zst";
+
+Json HistoryConfigMap(const std::string& name) {
+  return {
+      {"apiVersion", "v1"},
+      {"kind", "ConfigMap"},
+      {"metadata", {{"name", name}, {"labels", {{api::kManagedByLabel, "rempart"}, {"rempart.dev/history", "true"}}}}}};
+}
+
+std::string HeadOfLine(std::string_view line) {
+  return fmt::format("{}:{}", kube::ParseOnThread(line).value_or(kube::View())["number"].Int(),
+                     crypto::Sha256Hex(line));
+}
+
+Status WriteHead(kube::Api& api, const std::string& ns, StoredHead& head, const HeadState& state,
+                 const std::stop_token& stop) {
+  Json object = HistoryConfigMap(api::kHistoryConfigMap);
+  head.state = state.Encode();
+  object["data"] = {{"head", state.head}, {"state.json", head.state}, {"entries.jsonl", head.entries}};
+  if (!head.resource_version.empty()) object["metadata"]["resourceVersion"] = head.resource_version;
+  const auto reply = head.resource_version.empty()
+                         ? api.Create(api::kConfigMaps, ns, CompactJson(object), stop)
+                         : api.Replace(api::kConfigMaps, {ns, api::kHistoryConfigMap}, CompactJson(object), stop);
+  const auto written = reply ? kube::ParseOnThread(reply->body) : Fail(reply.error());
+  if (!written) return Fail(written.error());
+  head.resource_version = (*written)["metadata"]["resourceVersion"].Str();
+  return {};
+}
+
+// The name sorts by the first entry's number. It has a digest, so one that exists already has the same content.
+Status WriteSegment(kube::Api& api, const std::string& ns, const std::string& entries, const std::stop_token& stop) {
+  const auto compressed = zstd::Compress(entries);
+  if (!compressed) return Fail(compressed.error());
+  const std::string_view first = std::string_view(entries).substr(0, entries.find('\n'));
+  Json object = HistoryConfigMap(fmt::format(
+      "{}-{:010}-{:.8}", api::kHistoryConfigMap,
+      std::max<std::int64_t>(kube::ParseOnThread(first).value_or(kube::View())["number"].Int(), 0), DigestOf(entries)));
+  object.update({{"immutable", true}, {"binaryData", {{kSegmentKey, crypto::EncodeBase64(*compressed)}}}});
+  const auto reply = api.Create(api::kConfigMaps, ns, CompactJson(object), stop);
+  return reply || reply.error().kind == ErrorKind::kConflict ? Status() : Fail(reply.error());
+}
+
+}  // namespace
+
+Result<StoredHead> ReadStore(kube::Api& api, const std::string& ns, Chain& chain,
+                             const std::function<void(std::string_view lines)>& each, const std::stop_token& stop) {
+  StoredHead head;
+  std::map<std::string, std::string> segments;
+  std::size_t bytes = 0;
+  const auto keep = [&, prefix = std::string(api::kHistoryConfigMap) + "-"](kube::View object) {
+    const std::string_view name = object["metadata"]["name"].Str(), encoded = object["binaryData"][kSegmentKey].Str();
+    if (name == api::kHistoryConfigMap)
+      head = {std::string(object["metadata"]["resourceVersion"].Str()),
+              std::string(object["data"]["entries.jsonl"].Str()), std::string(object["data"]["state.json"].Str())};
+    else if (name.starts_with(prefix) && !encoded.empty() && (bytes += encoded.size()) <= kMaxStoredBytes)
+      segments.emplace(name, encoded);
+  };
+  // By name and not by label: without its label, the head could be neither read nor created.
+  if (const Status listed =
+          kube::ForEachListed(api, api::kConfigMaps, {.purpose = "for the history", .ns = ns}, keep, stop);
+      !listed)
+    return Fail(listed.error());
+  if (bytes > kMaxStoredBytes) return Fail(Error::Invalid("the history has more than 512 MiB"));
+  const auto add = [&](std::string_view lines) {
+    chain.Add(lines);
+    if (each && !lines.empty()) each(lines);
+  };
+  for (const auto& [name, encoded] : segments) {
+    const auto compressed = crypto::DecodeBase64(encoded);
+    const auto lines = compressed ? zstd::Decompress(*compressed, kMaxSegmentBytes) : Fail(compressed.error());
+    if (lines)
+      add(*lines);
+    else
+      chain.AddProblem(fmt::format("the ConfigMap {} cannot be read: {}", Printable(name, 253), lines.error().message));
+  }
+  head.entries = std::string(chain.SkipKnown(head.entries));
+  if (!head.entries.empty() && !head.entries.ends_with('\n')) head.entries += '\n';  // an editor may have removed it
+  add(head.entries);
+  chain.CompareHead(HeadState::Decode(head.state).head);
+  return head;
+}
+
+Result<Record> ReadRecord(kube::Api& api, const std::string& ns, const Clock& clock) {
+  Record record;
+  Chain chain({.ended = [&](Span span) { record.spans.push_back(std::move(span)); }, .entry = {}});
+  const WallTime now = clock.Now();
+  const auto head = ReadStore(api, ns, chain, {}, {});
+  if (!head) return Fail(head.error());
+  record.Finish(chain, HeadState::Decode(head->state), now);
+  return record;
+}
+
+Status AppendToStore(kube::Api& api, const std::string& ns, StoredHead& head, const std::vector<std::string>& lines,
+                     const HeadState& state, const std::stop_token& stop) {
+  auto next = lines.begin();
+  do {
+    // Only entries that are stored already become a segment, so no other writer can have continued them differently.
+    if (head.entries.size() >= kFullSegmentBytes) {
+      if (Status written = WriteSegment(api, ns, head.entries, stop); !written) return written;
+      head.entries.clear();
+    }
+    while (next != lines.end() && head.entries.size() < kFullSegmentBytes) head.entries += *next++;
+    HeadState so_far = next == lines.end() ? state : HeadState::Decode(head.state);
+    if (next != lines.end()) so_far.head = HeadOfLine(*std::prev(next));
+    if (Status written = WriteHead(api, ns, head, so_far, stop); !written) return written;
+  } while (next != lines.end());
+  return {};
+}
+
+}  // namespace rempart::history

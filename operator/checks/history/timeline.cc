@@ -1,0 +1,241 @@
+#include "operator/checks/history/timeline.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "operator/checks/checks.h"
+
+namespace rempart::history {
+namespace {
+
+constexpr std::array<std::string_view, 5> kStateNames = {"Holds", "NotConfigured", "Unknown", "Violated", "Unobserved"};
+constexpr Duration kMinListedUnknown = std::chrono::minutes(5);
+
+// A result of a later release is unknown to this one.
+State StateOf(const Span& span) {
+  const auto* const name = std::ranges::find(kStateNames, span.key.value);
+  return name == kStateNames.end() ? State::kUnknown : static_cast<State>(name - kStateNames.begin());
+}
+
+// Returns the worst state at each time, and Unobserved where there is none.
+std::vector<Period> Flatten(const std::vector<Period>& layers, WallTime since, WallTime until) {
+  struct Edge {
+    WallTime time;
+    std::size_t rank;
+    int change;
+  };
+  std::vector<Edge> edges = {{until, 0, 0}};
+  for (const Period& one : layers) {
+    const std::size_t rank = 2 * static_cast<std::size_t>(one.state) + (one.intermittent ? 0 : 1);
+    edges.push_back({std::clamp(one.start, since, until), rank, 1});
+    edges.push_back({std::clamp(one.end, since, until), rank, -1});
+  }
+  std::ranges::sort(edges, {}, &Edge::time);
+  std::array<int, 2 * kStateNames.size()> depth{};
+  std::vector<Period> periods;
+  WallTime from = since;
+  for (const Edge& edge : edges) {
+    if (edge.time > from) {
+      Period period{std::exchange(from, edge.time), edge.time};
+      for (std::size_t rank = 0; rank < depth.size(); ++rank) {
+        if (depth.at(rank) <= 0) continue;
+        period.state = static_cast<State>(rank / 2);
+        period.intermittent = rank % 2 == 0 && period.state != State::kHolds;
+      }
+      if (!periods.empty() && periods.back().state == period.state &&
+          periods.back().intermittent == period.intermittent)
+        periods.back().end = period.end;
+      else
+        periods.push_back(period);
+    }
+    depth.at(edge.rank) += edge.change;
+  }
+  return periods;
+}
+
+class TimelineBuilder {
+ public:
+  TimelineBuilder(const Record& record, const Query& query) : query_(query), timeline_{query.since, query.until} {
+    for (const Span& span : record.spans)
+      if (Concerns(span)) spans_.push_back(&span);
+    std::ranges::stable_sort(spans_, {}, &Span::start);
+    const auto observed = record.state.observed_until.find(query.region);
+    const auto never_ends = [](const Span* span) { return span->key.kind == kUnobservedSpan && !span->end; };
+    if (observed != record.state.observed_until.end() && std::ranges::none_of(spans_, never_ends))
+      timeline_.until = std::clamp(observed->second, query.since, query.until);
+  }
+
+  Timeline Build() && {
+    for (const Span* span : spans_) Add(*span);
+    AddAbsences();
+    for (const checks::Check& check : checks::AllChecks()) {
+      if (!IsShown(check.id)) continue;
+      std::vector<Period>& layers = layers_[std::string(check.id)];
+      layers.insert(layers.end(), everywhere_.begin(), everywhere_.end());
+      timeline_.checks.emplace(check.id, Flatten(layers, timeline_.since, timeline_.until));
+    }
+    std::ranges::stable_sort(timeline_.events, std::greater<>(), &Event::start);
+    return std::move(timeline_);
+  }
+
+ private:
+  bool OfTenant() const { return !query_.tenant.empty(); }
+
+  bool Concerns(const Span& span) const {
+    const SpanKey& key = span.key;
+    if (key.region != query_.region && !key.region.empty()) return false;
+    if (!OfTenant() || key.ns == query_.tenant) return true;
+    return (key.ns.empty() && key.kind != kExceptionSpan) || key.ns == checks::TenantFinding::kSomeNamespace;
+  }
+
+  // The operator does not run the control plane's checks. Availability is not a promise to one tenant.
+  bool IsShown(std::string_view id) const {
+    using Kind = checks::Check::Kind;
+    const auto check = std::ranges::find(checks::AllChecks(), id, &checks::Check::id);
+    if (check == checks::AllChecks().end()) return !OfTenant();
+    return check->kind == Kind::kCompliance || (check->kind == Kind::kAvailability && !OfTenant());
+  }
+
+  bool Overlaps(WallTime start, std::optional<WallTime> end) const {
+    return start <= query_.until && end.value_or(WallTime::max()) >= query_.since;
+  }
+
+  void Add(const Span& span) {
+    const std::string& kind = span.key.kind;
+    const Period period{span.start, span.end.value_or(WallTime::max())};
+    if (kind == kCheckSpan) {
+      if (IsShown(span.key.name)) AddCheck(span);
+    } else if (kind == kUnobservedSpan) {
+      everywhere_.push_back(period);
+      if (span.key.name == kDamage) restarts_.insert(period.end);
+      AddEvent(Event::Kind::kUnobserved, span);
+    } else if (kind == kRegionSpan || kind == kNamespaceSpan) {
+      presence_[{kind, span.key.ns}].push_back(&span);
+    } else if (kind == kPauseSpan || kind == kExceptionSpan) {
+      AddEvent(kind == kPauseSpan ? Event::Kind::kPause : Event::Kind::kException, span);
+    } else if (kind == kModeSpan && span.key.value != "Enforce") {
+      AddEvent(Event::Kind::kNotEnforced, span);
+    }
+  }
+
+  void AddCheck(const Span& span) {
+    const std::string& id = span.key.name;
+    const bool may_be_anothers = OfTenant() && span.key.ns == checks::TenantFinding::kSomeNamespace;
+    const State state = may_be_anothers ? State::kUnknown : StateOf(span);
+    if (Overlaps(span.start, span.end))
+      layers_[id].push_back({span.start, span.end.value_or(WallTime::max()), state, span.count > 1});
+    const Duration lasted = span.count > 1 ? span.active : span.end.value_or(query_.until) - span.start;
+    if (state == State::kHolds) has_held_.insert(id);
+    if (state == State::kViolated) AddEvent(Event::Kind::kViolation, span);
+    if (state == State::kNotConfigured && has_held_.contains(id)) AddEvent(Event::Kind::kSwitchedOff, span);
+    if (state == State::kUnknown && span.note.cause.empty() && lasted >= kMinListedUnknown)
+      AddEvent(Event::Kind::kUnknown, span);
+  }
+
+  // The checks that fail together for one cause are one event.
+  void AddEvent(Event::Kind kind, const Span& span) {
+    if (!Overlaps(span.start, span.end)) return;
+    const SpanKey& key = span.key;
+    const bool of_check = key.kind == kCheckSpan;
+    const std::string ns = key.ns == checks::TenantFinding::kSomeNamespace ? "" : key.ns;
+    const auto [place, is_new] =
+        places_.try_emplace({kind, span.start, span.end, ns, of_check ? "" : key.name}, timeline_.events.size());
+    if (is_new) timeline_.events.push_back({.kind = kind, .start = span.start, .end = span.end, .ns = ns});
+    Event& event = timeline_.events[place->second];
+    if (!of_check) std::tie(event.name, event.value) = std::tie(key.name, key.value);
+    if (of_check && std::ranges::count(event.checks, key.name) == 0) event.checks.push_back(key.name);
+    if (span.count > event.count) std::tie(event.count, event.active) = std::tie(span.count, span.active);
+    if ((OfTenant() && key.ns != query_.tenant) || event.message.contains(span.note.message)) return;
+    const bool comes_first = span.note.cause.empty() || event.message.empty();
+    const std::string separator = event.message.empty() ? "" : " ";
+    event.message =
+        comes_first ? span.note.message + separator + event.message : event.message + separator + span.note.message;
+  }
+
+  // Times when the region did not exist, or did not govern a namespace that it had governed before.
+  void AddAbsences() {
+    const std::vector<const Span*>& regions = presence_[{kRegionSpan, ""}];
+    const WallTime recorded = regions.empty() ? query_.until : std::min(regions.front()->start, query_.until);
+    if (recorded > query_.since)
+      AddEvent(Event::Kind::kUnobserved,
+               {.key = {"", kUnobservedSpan, kNotRecorded}, .start = query_.since, .end = recorded});
+    if (OfTenant()) {
+      const std::vector<const Span*>& own = presence_[{kNamespaceSpan, query_.tenant}];
+      everywhere_.push_back({recorded, own.empty() ? WallTime::max() : own.front()->start, State::kNotConfigured});
+    }
+    for (const auto& [what, spans] : presence_)
+      for (std::size_t i = 0; i < spans.size(); ++i)
+        AddAbsence(*spans[i], i + 1 < spans.size() ? std::optional(spans[i + 1]->start) : std::nullopt);
+  }
+
+  void AddAbsence(const Span& before, std::optional<WallTime> back) {
+    // After damage, all spans end and start again.
+    if (!before.end || (back && back == before.end) || restarts_.contains(*before.end)) return;
+    const bool of_region = before.key.kind == kRegionSpan;
+    if (of_region || OfTenant())
+      everywhere_.push_back({*before.end, back.value_or(WallTime::max()), State::kNotConfigured});
+    if (of_region || !before.deleted)
+      AddEvent(
+          of_region ? Event::Kind::kRegionDeleted : Event::Kind::kNamespaceLeft,
+          {.key = {.region = "", .kind = before.key.kind, .ns = before.key.ns}, .start = *before.end, .end = back});
+  }
+
+  const Query& query_;
+  Timeline timeline_;
+  std::vector<const Span*> spans_;
+  std::map<std::string, std::vector<Period>> layers_;  // by check
+  std::vector<Period> everywhere_;                     // layers of all checks
+  std::set<std::string> has_held_;
+  std::set<WallTime> restarts_;
+  std::map<std::pair<std::string, std::string>, std::vector<const Span*>> presence_;  // by kind and namespace
+  std::map<std::tuple<Event::Kind, WallTime, std::optional<WallTime>, std::string, std::string>, std::size_t> places_;
+};
+
+}  // namespace
+
+void Record::Finish(const Chain& chain, HeadState head, WallTime now) {
+  state = std::move(head);
+  first_time = chain.first_time();
+  problems = chain.problems();
+  for (const auto& [key, open] : chain.open()) {
+    Span& span = spans.emplace_back(open);
+    if (const auto found = state.repeats.find(key);
+        found != state.repeats.end() && found->second.last_start >= open.start) {
+      const Repeats& repeats = found->second;
+      span.end = repeats.last_end;
+      span.count = repeats.count;
+      span.active =
+          repeats.active + (repeats.last_end ? Duration::zero() : std::max(now - repeats.last_start, Duration::zero()));
+    }
+    if (key.kind != kRegionSpan) continue;
+    const WallTime observed = state.observed_until.try_emplace(key.region, chain.last_time()).first->second;
+    if (std::chrono::abs(now - observed) > state.lag)
+      spans.push_back(
+          {.key = {key.region, kUnobservedSpan, kStopped}, .start = observed > now ? chain.last_time() : observed});
+  }
+  if (const auto since = chain.damaged_since())
+    spans.push_back({.key = {"", kUnobservedSpan, kDamage}, .start = *since});
+}
+
+std::vector<std::string> Record::Regions(WallTime since) const {
+  std::set<std::string> names;
+  for (const Span& span : spans)
+    if (span.key.kind == kRegionSpan && span.end.value_or(since) >= since) names.insert(span.key.region);
+  return {names.begin(), names.end()};
+}
+
+std::string_view NameOf(State state) { return kStateNames.at(static_cast<std::size_t>(state)); }
+
+std::string_view NameOf(Event::Kind kind) {
+  constexpr std::array<std::string_view, 9> kNames = {"Violation",     "Unknown",       "SwitchedOff",
+                                                      "NotEnforced",   "Pause",         "Exception",
+                                                      "NamespaceLeft", "RegionDeleted", "Unobserved"};
+  return kNames.at(static_cast<std::size_t>(kind));
+}
+
+Timeline TimelineOf(const Record& record, const Query& query) { return TimelineBuilder(record, query).Build(); }
+
+}  // namespace rempart::history

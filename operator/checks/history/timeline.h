@@ -1,0 +1,74 @@
+// What the history says about a region, or about one of its tenants, during a period. Pure; any thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "operator/checks/history/chain.h"
+
+namespace rempart::history {
+
+// The whole history, as it was read at one moment.
+struct Record {
+  std::vector<Span> spans;  // those without an end are still true
+  HeadState state;
+  std::optional<WallTime> first_time;
+  std::vector<std::string> problems;
+
+  // Adds the open spans, and the time from the last observation on. Call it once, when `spans` has all that ended.
+  void Finish(const Chain& chain, HeadState head, WallTime now);
+  std::vector<std::string> Regions(WallTime since) const;  // that existed then or later
+};
+
+// Where several spans overlap, the last of these wins.
+enum class State : std::uint8_t { kHolds, kNotConfigured, kUnknown, kViolated, kUnobserved };
+std::string_view NameOf(State state);
+
+struct Period {
+  WallTime start{}, end{};
+  State state = State::kUnobserved;
+  bool intermittent = false;  // the check had a better result for a part of it
+};
+
+struct Event {
+  enum class Kind : std::uint8_t {
+    kViolation,
+    kUnknown,  // for five minutes or more
+    kSwitchedOff,
+    kNotEnforced,
+    kPause,
+    kException,
+    kNamespaceLeft,
+    kRegionDeleted,
+    kUnobserved
+  };
+  Kind kind = Kind::kViolation;
+  WallTime start{};
+  std::optional<WallTime> end{};  // none: it has not ended
+  std::vector<std::string> checks{};
+  std::string ns{}, name{}, value{};  // as in SpanKey
+  std::string message{};
+  std::int64_t count = 1;  // as in Span
+  Duration active{};
+};
+std::string_view NameOf(Event::Kind kind);
+
+struct Query {
+  std::string region;
+  WallTime since{}, until{};
+  // A namespace. Other namespaces' spans are left out, and so are the region's messages, which may name them.
+  std::string tenant{};
+};
+
+struct Timeline {
+  WallTime since{}, until{};                            // `until` is earlier than asked for while the operator lags
+  std::map<std::string, std::vector<Period>> checks{};  // without a break from `since` to `until`
+  std::vector<Event> events{};                          // that overlap the period, whole, newest first
+};
+Timeline TimelineOf(const Record& record, const Query& query);
+
+}  // namespace rempart::history

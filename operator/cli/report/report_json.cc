@@ -1,0 +1,40 @@
+#include "operator/cli/report/report_json.h"
+
+#include <map>
+#include <nlohmann/json.hpp>
+
+#include "operator/cli/report/history_section.h"
+#include "operator/cli/report/tenant_report.h"
+#include "operator/cli/status/status.h"
+
+namespace rempart::cli {
+
+std::string ReportJson(const std::string& ns, const checks::Facts& facts, const ReportHistory& history,
+                       const ReportSettings& settings) {
+  using OrderedJson = nlohmann::ordered_json;
+  std::map<std::string, OrderedJson> regions;
+  if (ns.empty()) {
+    for (const std::string& name : history.record.Regions(history.since))
+      regions[name] = {{"name", name}, {"deleted", true}};
+    for (const Json& object : facts.regions) {
+      const checks::RegionView view = checks::ViewRegion(object, facts);
+      regions[view.status.name] = {{"name", view.status.name},
+                                   {"checks", ChecksJson(checks::Evaluate({view, settings.language, settings.now}))}};
+    }
+    for (auto& [name, region] : regions)
+      region["history"] =
+          TimelineJson(history::TimelineOf(history.record, {name, history.since, history.until}), settings.language);
+  } else {
+    for (const auto& [name, timeline] : TenantTimelines(facts, history))
+      regions[name] = {{"name", name}, {"history", TimelineJson(timeline, settings.language)}};
+  }
+  OrderedJson report = {{"version", 1},
+                        {"at", FormatTime(settings.now)},
+                        {"namespace", ns},
+                        {"historyProblems", history.record.problems},
+                        {"regions", OrderedJson::array()}};
+  for (auto& [name, region] : regions) report["regions"].push_back(std::move(region));
+  return report.dump(2, ' ', false, OrderedJson::error_handler_t::replace) + "\n";
+}
+
+}  // namespace rempart::cli

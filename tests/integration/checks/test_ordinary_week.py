@@ -1,0 +1,109 @@
+"""The opposite of test_checks.py: a week of routine work, sped up. No check is ever violated, and no alert fires.
+
+The history is the witness, because it has each result that the operator computed, however briefly.
+"""
+import datetime
+from collections.abc import Callable
+
+from green_installation import DIGEST, Installation, own_pod, wait_until_green
+
+from lib.api import ApiError, Object
+from lib.chart import NAMESPACE
+from lib.checks import HOLDS, VIOLATED, firing_alerts, history_of, report_results, status_results
+from lib.wait import wait_until
+from lib.workloads import pod, workload
+
+REGION_LABEL = "rempart.node-restriction.kubernetes.io/region"
+PARIS = {"topology.kubernetes.io/region": "fr-par", "topology.kubernetes.io/zone": "fr-par-1"}
+UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
+
+
+def app(**fields: object) -> Object:
+    return {"nodeSelector": {REGION_LABEL: "france"}, "containers": [{"name": "app", "image": f"registry.example/web@{DIGEST}"}], **fields}
+
+
+def register(site: Installation, node: str, labels: Object, *taints: Object) -> None:
+    site.api.create({"apiVersion": "v1", "kind": "Node", "metadata": {"name": node, "labels": labels}, "spec": {"taints": list(taints)}})
+
+
+def wait_for_label(site: Installation, node: str) -> None:
+    site.api.wait_for("Node", node, lambda one: REGION_LABEL in one["metadata"].get("labels", {}), what="to be in the region")
+
+
+def wait_for_audits(site: Installation) -> None:
+    """The second audit began after this call."""
+    for _ in range(2):
+        before = site.api.get("SovereignRegion", "france")["status"]["audit"]["lastJudged"]
+        site.api.wait_for("SovereignRegion", "france", lambda one, before=before: one["status"]["audit"]["lastJudged"] > before, what="to be audited")
+
+
+def nodes_join_and_get_pods(site: Installation) -> None:
+    for node in ("pool-1", "pool-2"):
+        register(site, node, PARIS)
+        site.api.create(own_pod(f"rempart-{node}", node))
+        wait_until("the pod's admission", lambda node=node: site.api.create(pod(node, app(nodeName=node)), "acme"), retry=(ApiError,), interval=0.05)
+
+
+def tenant_arrives_with_a_limit_range(site: Installation) -> None:
+    site.api.create_namespace("a-shop", {"rempart.dev/region": "france"})
+    site.api.create({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "size"},
+                     "spec": {"limits": [{"type": "Pod", "max": {"memory": "8Gi"}}]}}, "a-shop")
+    site.api.create({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding", "metadata": {"name": "admins"},
+                     "roleRef": {"kind": "ClusterRole", "name": "admin"}, "subjects": [{"kind": "Group", "name": "customers:shop"}]}, "a-shop")
+
+
+def workload_rolls_out_and_the_spec_is_edited(site: Installation) -> None:
+    site.api.create(workload("Deployment", "shop", app(nodeName="fr-par-2-a")), "acme")
+    site.cluster.kubectl("rollout", "restart", "deployment/shop", "-n", "acme")
+    site.api.patch("SovereignRegion", "france", {"spec": {"exemptNamespaces": ["monitoring"]}})
+    site.cluster.kubectl("rollout", "status", "deployment/shop", "-n", "acme")
+
+
+def node_is_replaced_under_its_name(site: Installation) -> None:
+    site.api.delete("Node", "pool-1")
+    register(site, "pool-1", {}, UNINITIALIZED)
+    wait_for_audits(site)
+    site.api.patch("Node", "pool-1", {"metadata": {"labels": PARIS}, "spec": {"taints": None}})
+    wait_for_label(site, "pool-1")
+
+
+def spot_node_vanishes_with_its_pods(site: Installation) -> None:
+    site.api.delete("Node", "pool-2")
+    wait_for_audits(site)
+
+
+def operator_is_upgraded(site: Installation) -> None:
+    site.programs["operator"].stop()
+    site.programs["operator"].start()
+
+
+def tenant_leaves_and_the_pool_shrinks(site: Installation) -> None:
+    site.api.delete("Namespace", "a-shop")
+    site.api.delete("Deployment", "shop", "acme")
+    site.api.patch("Node", "pool-1", {"spec": {"unschedulable": True}})
+    for node in ("pool-1", "pool-2"):
+        site.api.delete("Pod", node, "acme", missing_ok=True, gracePeriodSeconds=0)
+        site.api.delete("Pod", f"rempart-{node}", NAMESPACE, missing_ok=True, gracePeriodSeconds=0)
+    site.api.delete("Node", "pool-1")
+    site.api.patch("SovereignRegion", "france", {"spec": {"exemptNamespaces": None}})
+    site.api.wait_for_deletion("Namespace", "a-shop")
+
+
+WEEK: list[Callable[[Installation], None]] = [
+    nodes_join_and_get_pods, tenant_arrives_with_a_limit_range, workload_rolls_out_and_the_spec_is_edited, node_is_replaced_under_its_name,
+    spot_node_vanishes_with_its_pods, operator_is_upgraded, tenant_leaves_and_the_pool_shrinks]
+
+
+def test_ordinary_week_violates_nothing_and_fires_no_alert(site: Installation) -> None:
+    before = wait_until_green(site)
+    began = datetime.datetime.now(datetime.UTC).isoformat()
+    for day in WEEK:
+        day(site)
+        for results in (status_results(site.cluster, "--secrets-timeout=0")[1], report_results(site.cluster)):
+            assert VIOLATED not in results.values(), f"{day.__name__}: {results}"
+    assert firing_alerts(before, wait_until_green(site), minutes=120) == set()
+
+    history = history_of(site.cluster, "--since", began)
+    events = [one for one in history["events"] if one["checks"] != ["key-erasure"]]  # it is not configured here
+    assert [(one["kind"], one["name"]) for one in events] == [("Unobserved", "Restart")], events
+    assert {one["result"] for one in history["timeline"]["placement"]} == {HOLDS, "Unknown", "Unobserved"}

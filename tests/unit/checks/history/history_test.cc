@@ -1,0 +1,292 @@
+// tests/integration/checks/test_history.py has the same on a real API server.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <random>
+#include <ranges>
+
+#include "tests/support/checks/simulated_history.h"
+
+namespace rempart::history::history_test {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+class History : public ::testing::Test, public simulated::Operator {
+ protected:
+  Timeline Report(const std::string& tenant = "") {
+    return TimelineOf(Read(), {"france", begin_, clock.Now(), tenant});
+  }
+
+  // Oldest first, with minutes since the test began: "Violation acme 10-15".
+  std::vector<std::string> Events(const std::string& tenant = "") {
+    std::vector<std::string> texts;
+    const Timeline timeline = Report(tenant);
+    for (const Event& one : std::views::reverse(timeline.events))
+      texts.push_back(fmt::format("{} {}{} {}-{}", NameOf(one.kind), one.ns, one.name, (one.start - begin_) / 1min,
+                                  one.end ? std::to_string((*one.end - begin_) / 1min) : ""));
+    return texts;
+  }
+  std::vector<std::string_view> States(const std::string& check, const std::string& tenant = "") {
+    std::vector<std::string_view> states;
+    const Timeline timeline = Report(tenant);
+    for (const Period& one : timeline.checks.at(check)) states.push_back(NameOf(one.state));
+    return states;
+  }
+  void Violate(const std::string& ns, const std::string& rule, Duration length) {
+    facts.violations = {{{rule, ns, 1, "Pod " + ns + "/bad"}}};
+    RunFor(length);
+    facts.violations.emplace();
+  }
+  std::string& Entries() {
+    return server.objects.at("rempart-history")["data"]["entries.jsonl"].get_ref<std::string&>();
+  }
+
+  const WallTime begin_ = clock.Now();
+};
+
+TEST_F(History, AtRestOnlyTheObservedTimeIsWritten) {
+  RunFor(1min);
+  const std::string entries = Entries();
+  const std::int64_t writes = server.writes;
+  RunFor(1h);
+  EXPECT_EQ(Entries(), entries);
+  EXPECT_EQ(server.writes - writes, 60);
+  EXPECT_THAT(Events(), IsEmpty());
+  EXPECT_THAT(States("placement"), ElementsAre("Holds"));
+}
+
+TEST_F(History, KeepsANightAbroadWithItsCause) {
+  RunFor(10min);
+  region()["spec"]["enforcement"] = "Audit";
+  RunFor(10min);
+  facts.pods_outside = {{"acme", 1}};
+  RunFor(8h);
+  facts.pods_outside.clear();
+  region()["spec"]["enforcement"] = "Enforce";
+  RunFor(10min);
+  EXPECT_THAT(Events(), ::testing::UnorderedElementsAre("NotEnforced spec.enforcement 10-500", "SwitchedOff  10-500",
+                                                        "Violation acme 20-500"));
+  EXPECT_THAT(States("placement"), ElementsAre("Holds", "NotConfigured", "Violated", "Holds"));
+  const Event violation = Report().events.front();
+  EXPECT_THAT(violation.checks, ElementsAre("data-in-eu", "placement"));
+  EXPECT_EQ(violation.message, "Pods that run outside the region: 1.");
+}
+
+TEST_F(History, ATenantSeesItsOwnFindingsAndNoOthers) {
+  RunFor(5min);
+  // The pods outside are found first, and must not hide the other tenant's volume.
+  facts.pods_outside = {{"acme", 1}};
+  Violate("globex", "RP-401", 5min);
+  facts.pods_outside.clear();
+  RunFor(5min);
+  Violate("acme", "RP-303", 5min);
+  RunFor(5min);
+  EXPECT_THAT(Events("globex"), ElementsAre("Violation globex 5-10"));
+  EXPECT_THAT(States("placement", "globex"), ElementsAre("Holds", "Violated", "Holds"));
+  EXPECT_THAT(States("staged-updates", "globex"), ElementsAre("Holds"));
+  EXPECT_THAT(Events("acme"), ElementsAre("Violation acme 5-10", "Violation acme 15-20"));
+  EXPECT_THAT(Report("acme").events.front().message, HasSubstr("Pod acme/bad"));
+}
+
+TEST_F(History, ATenantGetsNoMessageOfTheRegionAndNoVerdictOnAnUnattributedFinding) {
+  RunFor(5min);
+  facts.rbac = checks::sound_cluster::Rbac({{"", "ci", "ClusterRole", "secrets", {{"ServiceAccount", "acme", "ci"}}}});
+  facts.violations.reset();
+  region()["status"]["violations"] = {{{"rule", "RP-303"}, {"count", 9}}};
+  RunFor(10min);
+  EXPECT_THAT(States("tenant-isolation", "globex"), ElementsAre("Holds", "Violated"));
+  EXPECT_THAT(States("staged-updates", "globex"), ElementsAre("Holds", "Unknown"));
+  EXPECT_THAT(States("staged-updates"), ElementsAre("Holds", "Violated"));
+  for (const Event& one : Report("globex").events) EXPECT_EQ(one.message, "");
+}
+
+TEST_F(History, ListsPausesExceptionsAndWhatLeftOrWasSwitchedOff) {
+  RunFor(10min);
+  region()["spec"]["pause"] = {
+      {"since", FormatTime(clock.Now())}, {"until", FormatTime(clock.Now() + 1h)}, {"reason", "fire"}};
+  RunFor(10min);
+  region()["spec"].erase("pause");
+  region()["spec"]["exceptions"] = {{{"name", "-old"}},
+                                    {{"name", "mirror"},
+                                     {"rule", "RP-301"},
+                                     {"namespace", "acme"},
+                                     {"reason", "x"},
+                                     {"until", FormatTime(clock.Now() + 10min)}}};
+  RunFor(10min);
+  region()["spec"].erase("network");
+  RunFor(10min);
+  facts.namespaces.back().labels.clear();
+  RunFor(10min);
+  EXPECT_THAT(Events(), ::testing::IsSupersetOf({"Pause  10-20", "Exception acmemirror 20-30", "SwitchedOff  30-",
+                                                 "NamespaceLeft globex 40-"}));
+  EXPECT_THAT(Events("globex"), Not(Contains(StartsWith("Exception"))));
+  EXPECT_EQ(States("placement", "globex").back(), "NotConfigured");
+}
+
+TEST_F(History, ADeletedNamespaceDidNotLeave) {
+  RunFor(10min);
+  facts.namespaces.pop_back();
+  RunFor(10min);
+  EXPECT_THAT(Events(), IsEmpty());
+}
+
+TEST_F(History, TimeWithoutAnOperatorIsUnobserved) {
+  RunFor(10min + 1s);
+  clock.Advance(1h - 1s);
+  EXPECT_THAT(Events(), ElementsAre("Unobserved Stopped 10-"));
+  Restart();
+  RunFor(10min + 1s);
+  clock.Advance(1h - 1s);  // it hangs
+  RunFor(10min);
+  EXPECT_THAT(Events(), ElementsAre("Unobserved Restart 10-70", "Unobserved Interruption 80-140"));
+  EXPECT_THAT(States("placement"), ElementsAre("Holds", "Unobserved", "Holds", "Unobserved", "Holds"));
+}
+
+TEST_F(History, TimeBeforeTheFirstEntryIsUnobserved) {
+  clock.Advance(1h);
+  RunFor(10min);
+  EXPECT_THAT(Events(), ElementsAre("Unobserved NotRecorded 0-60"));
+  EXPECT_THAT(States("placement"), ElementsAre("Unobserved", "Holds"));
+}
+
+TEST_F(History, ARestoreIsAGapAlsoIfTheOperatorKeepsRunning) {
+  RunFor(10min + 1s);
+  const auto backup = server.objects;
+  Violate("acme", "RP-303", 59s);
+  server.objects = backup;
+  RunFor(10min);
+  EXPECT_THAT(Events(), ElementsAre("Unobserved Restore 10-11"));
+  EXPECT_THAT(Read().problems, IsEmpty());
+}
+
+TEST_F(History, AViolationWhileTheApiServerTakesNoWritesIsWrittenLater) {
+  RunFor(10min);
+  server.down = true;
+  RunFor(10min);
+  Violate("acme", "RP-303", 5min);
+  RunFor(10min);
+  server.down = false;
+  RunFor(10min);
+  EXPECT_THAT(Events(), ElementsAre("Violation acme 20-25"));
+}
+
+TEST_F(History, AFullQueueDropsNoViolation) {
+  RunFor(1min);
+  server.down = true;
+  for (int i = 0; i < 60; ++i) {
+    Violate("acme", "RP-303", 30s);
+    RunFor(30s);
+  }
+  Violate("globex", "RP-303", 30s);
+  RunFor(30s);
+  server.down = false;
+  RunFor(10min);
+  EXPECT_THAT(Events(), Contains(StartsWith("Violation globex")));
+  EXPECT_EQ(States("staged-updates").back(), "Holds");
+}
+
+TEST_F(History, OutlivesItsRegion) {
+  RunFor(10min);
+  Violate("acme", "RP-303", 10min);
+  regions.clear();
+  ASSERT_TRUE(Flush());
+  clock.Advance(1h);
+  EXPECT_THAT(Events(), ElementsAre("Violation acme 10-20", "RegionDeleted  20-"));
+  EXPECT_THAT(Read().Regions(begin_), ElementsAre("france"));
+  EXPECT_THAT(Read().Regions(clock.Now()), IsEmpty());
+}
+
+TEST_F(History, MergesAFlappingResultAndCoversEachViolation) {
+  const Observation good = Observe();
+  facts.violations = {{{"RP-303", "acme", 1, "Pod acme/bad"}}};
+  const Observation bad = Observe();
+  for (const unsigned seed : {1U, 2U, 3U}) {
+    server.objects.clear();
+    Restart();
+    std::mt19937 random(seed);
+    const WallTime since = clock.Now();
+    std::vector<WallTime> violated;
+    while (clock.Now() < since + 30h) {
+      Repeat(good, 30s * (1 + random() % (seed * seed * 4)));
+      if (random() % 50 == 0) Restart();
+      violated.push_back(clock.Now() + 1s);
+      Repeat(bad, 30s);
+    }
+    Repeat(good, 2min);
+    const Timeline timeline = TimelineOf(Read(), {"france", since, clock.Now()});
+    std::int64_t count = 0, events = 0;
+    for (const Event& one : timeline.events) {
+      if (one.kind != Event::Kind::kViolation) continue;
+      count += one.count;
+      ++events;
+    }
+    EXPECT_LE(events, 3 * 15) << "seed " << seed;
+    EXPECT_NEAR(count, violated.size(), 2) << "one that spans midnight counts twice; seed " << seed;
+    const std::vector<Period>& periods = timeline.checks.at("staged-updates");
+    for (const WallTime time : violated)
+      ASSERT_EQ(std::ranges::upper_bound(periods, time, {}, &Period::end)->state, State::kViolated) << "seed " << seed;
+  }
+}
+
+TEST_F(History, ACrashAfterAnyWriteLeavesAWholeChain) {
+  for (int i = 0; i < 3000; ++i) checks::sound_cluster::AddTenant(facts, fmt::format("tenant-{}", i), {});
+  const Observation many = Observe();
+  for (int writes = 1; writes <= 5; ++writes) {
+    server.objects.clear();
+    server.writes_left = writes;
+    Restart();
+    Repeat(many, 30s);
+    EXPECT_THAT(Read().problems, IsEmpty()) << writes;
+    server.writes_left.reset();
+    Restart();
+    Repeat(many, 30s);
+    const Record record = Read();
+    EXPECT_THAT(record.problems, IsEmpty()) << writes;
+    EXPECT_EQ(std::ranges::count_if(record.spans, [](const Span& one) { return one.key.kind == kNamespaceSpan; }),
+              3002);
+    EXPECT_GT(server.objects.size(), 2U);
+  }
+}
+
+TEST_F(History, AChangedOrRemovedEntryNeverShowsAsGreen) {
+  RunFor(10min);
+  Violate("acme", "RP-303", 10min);
+  RunFor(10min);
+  const auto intact = server.objects;
+  const std::string whole = Entries();
+  const std::size_t second = whole.find('\n') + 1, third = whole.find('\n', second) + 1;
+  std::string renamed = whole;
+  renamed.replace(whole.find("Violated"), 8, "Holds");
+  for (const std::string& damaged : {renamed, whole.substr(0, second) + whole.substr(third), whole.substr(0, second),
+                                     whole.substr(0, second) + "{\n" + whole.substr(third), whole.substr(second)}) {
+    server.objects = intact;
+    Entries() = damaged;
+    EXPECT_THAT(Read().problems, Not(IsEmpty()));
+    EXPECT_THAT(States("staged-updates"), ElementsAre("Unobserved"));
+    Restart();
+    RunFor(10min);
+    EXPECT_THAT(States("staged-updates"), ElementsAre("Unobserved", "Holds")) << "the operator starts again";
+    EXPECT_THAT(Events(), Contains(StartsWith("Unobserved Damage")));
+    EXPECT_THAT(Events(), Not(Contains(StartsWith("NamespaceLeft"))));
+  }
+}
+
+TEST_F(History, AnOlderOperatorLeavesALaterFormatAlone) {
+  RunFor(1min);
+  Entries().replace(0, 6, R"({"v":2)");
+  const auto stored = server.objects;
+  Restart();
+  RunFor(10min);
+  EXPECT_EQ(server.objects, stored);
+  EXPECT_THAT(Flush().error().message, HasSubstr("later release"));
+}
+
+}  // namespace
+}  // namespace rempart::history::history_test

@@ -201,10 +201,15 @@ Verdict NothingExpires(const Context& in) {
       expiring.push_back(in.Say("An accepted finding of Release {} expires at {}.",
                                 "Une vulnérabilité acceptée de la Release {} expire à {}.", one->release,
                                 FormatTime(*expires)));
-  for (const api::AcceptedFinding& one : in.region.spec.accepted)
-    if (in.now < one.until && one.until < in.now + kAcceptanceWarning && IsNeeded(one, in.region))
-      expiring.push_back(
-          in.Say("The exception {} ends at {}.", "L'exception {} prend fin le {}.", one.name, FormatTime(one.until)));
+  std::vector<TenantFinding> of_tenants;
+  for (const api::AcceptedFinding& one : in.region.spec.accepted) {
+    if (one.until <= in.now || one.until >= in.now + kAcceptanceWarning || !IsNeeded(one, in.region)) continue;
+    const std::string ns = one.binding.contains('/') ? one.binding.substr(0, one.binding.find('/')) : "";
+    if (!in.Counts(ns)) continue;
+    expiring.push_back(
+        in.Say("The exception {} ends at {}.", "L'exception {} prend fin le {}.", one.name, FormatTime(one.until)));
+    if (!ns.empty()) of_tenants.push_back({ns, "", expiring.back()});
+  }
   const Required evidence =
       in.RequireLists({api::kProfiles, api::kHeartbeats, api::kNamespaces, api::kAirlocks, api::kReleases});
   std::size_t certificates = 0;
@@ -216,7 +221,8 @@ Verdict NothingExpires(const Context& in) {
       expiring.push_back(in.Say("A TLS certificate of the key service expires at {}.",
                                 "Un certificat TLS du service de clés expire à {}.", FormatTime(*expires)));
   }
-  if (!expiring.empty()) return Verdict::Violated(fmt::format("{}", fmt::join(expiring, " ")));
+  if (!expiring.empty())
+    return Verdict::Violated(fmt::format("{}", fmt::join(expiring, " "))).Found(std::move(of_tenants));
   if (const Required alive = in.RequireOperator(); !alive) return alive.error();
   if (!evidence) return evidence.error();
   return Verdict::Holds(*evidence,

@@ -179,12 +179,16 @@ std::string ProposeReviewed(const RegionView& region, std::size_t indent) {
     if (kind < AccessClass::kUnexplained || std::ranges::any_of(region.spec.accepted, accepts)) continue;
     const std::string entry = AllowListEntry(*finding.subject), access = DescribeForReview(finding, region);
     const bool is_tenant = kind == AccessClass::kTenant || region.governed.contains(AccountOf(*finding.subject).ns);
-    if (is_tenant || kind == AccessClass::kOpen || !api::IsIdentityEntry(entry))
-      left_out += fmt::format("{}# Not proposed{}: {}, {}\n", margin, is_tenant ? ", because it is a tenant's" : "",
-                              QuotedAscii(entry), access);
+    std::string_view why = api::IsIdentityEntry(entry) ? "" : "the lists cannot hold its name";
+    if (kind == AccessClass::kOpen) why = "it includes everybody, or the service account default";
+    if (is_tenant) why = "it is a tenant's";
+    if (!why.empty())
+      left_out += fmt::format("{}# Not proposed, because {}: {}, {}\n", margin, why, QuotedAscii(entry), access);
     else
       (LooksLikeController(*finding.subject) ? controllers : admins)[entry].push_back(access);
   }
+  if (!left_out.empty())
+    left_out += margin + "# Remove those bindings, or accept them: kubectl rempart exception add --binding\n";
   return left_out + margin + "reviewed:\n" + ProposedListText(margin, "admins", admins) +
          ProposedListText(margin, "controllers", controllers);
 }

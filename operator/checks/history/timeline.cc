@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::array<std::string_view, 5> kStateNames = {"Holds", "NotConfigured", "Unknown", "Violated", "Unobserved"};
 constexpr Duration kMinListedUnknown = std::chrono::minutes(5);
+constexpr int kBriefShare = 20;  // under 5% of the time
 
 // A result of a later release is unknown to this one.
 State StateOf(const Span& span) {
@@ -20,31 +21,39 @@ State StateOf(const Span& span) {
   return name == kStateNames.end() ? State::kUnknown : static_cast<State>(name - kStateNames.begin());
 }
 
-// Returns the worst state at each time, and Unobserved where there is none.
-std::vector<Period> Flatten(const std::vector<Period>& layers, WallTime since, WallTime until) {
+// Where layers overlap, the highest rank wins. The states are in between, each in two ranks: intermittent, then not.
+constexpr std::size_t kBriefRank = 0, kAbsentRank = 9, kUnobservedRank = 10;
+
+struct Layer {
+  Period period;
+  std::size_t rank = kUnobservedRank;
+};
+
+// Returns the state of the highest layer at each time, and Unobserved where there is none.
+std::vector<Period> Flatten(const std::vector<Layer>& layers, WallTime since, WallTime until) {
   struct Edge {
     WallTime time;
     std::size_t rank;
     int change;
   };
   std::vector<Edge> edges = {{until, 0, 0}};
-  for (const Period& one : layers) {
-    const std::size_t rank = 2 * static_cast<std::size_t>(one.state) + (one.intermittent ? 0 : 1);
+  std::array<Period, kUnobservedRank + 1> of_rank{};
+  for (const auto& [one, rank] : layers) {
+    of_rank.at(rank) = one;
     edges.push_back({std::clamp(one.start, since, until), rank, 1});
     edges.push_back({std::clamp(one.end, since, until), rank, -1});
   }
   std::ranges::sort(edges, {}, &Edge::time);
-  std::array<int, 2 * kStateNames.size()> depth{};
+  std::array<int, kUnobservedRank + 1> depth{};
   std::vector<Period> periods;
   WallTime from = since;
   for (const Edge& edge : edges) {
     if (edge.time > from) {
-      Period period{std::exchange(from, edge.time), edge.time};
-      for (std::size_t rank = 0; rank < depth.size(); ++rank) {
-        if (depth.at(rank) <= 0) continue;
-        period.state = static_cast<State>(rank / 2);
-        period.intermittent = rank % 2 == 0 && period.state != State::kHolds;
-      }
+      Period period;
+      for (std::size_t rank = 0; rank < depth.size(); ++rank)
+        if (depth.at(rank) > 0) period = of_rank.at(rank);
+      period.start = std::exchange(from, edge.time);
+      period.end = edge.time;
       if (!periods.empty() && periods.back().state == period.state &&
           periods.back().intermittent == period.intermittent)
         periods.back().end = period.end;
@@ -73,7 +82,7 @@ class TimelineBuilder {
     AddAbsences();
     for (const checks::Check& check : checks::AllChecks()) {
       if (!IsShown(check.id)) continue;
-      std::vector<Period>& layers = layers_[std::string(check.id)];
+      std::vector<Layer>& layers = layers_[std::string(check.id)];
       layers.insert(layers.end(), everywhere_.begin(), everywhere_.end());
       timeline_.checks.emplace(check.id, Flatten(layers, timeline_.since, timeline_.until));
     }
@@ -109,7 +118,7 @@ class TimelineBuilder {
     if (kind == kCheckSpan) {
       if (IsShown(span.key.name)) AddCheck(span);
     } else if (kind == kUnobservedSpan) {
-      everywhere_.push_back(period);
+      everywhere_.push_back({period});
       if (span.key.name == kDamage) restarts_.insert(period.end);
       AddEvent(Event::Kind::kUnobserved, span);
     } else if (kind == kRegionSpan || kind == kNamespaceSpan) {
@@ -125,14 +134,24 @@ class TimelineBuilder {
     const std::string& id = span.key.name;
     const bool may_be_anothers = OfTenant() && span.key.ns == checks::TenantFinding::kSomeNamespace;
     const State state = may_be_anothers ? State::kUnknown : StateOf(span);
-    if (Overlaps(span.start, span.end))
-      layers_[id].push_back({span.start, span.end.value_or(WallTime::max()), state, span.count > 1});
+    if (Overlaps(span.start, span.end)) AddLayer(span, state);
     const Duration lasted = span.count > 1 ? span.active : span.end.value_or(query_.until) - span.start;
     if (state == State::kHolds) has_held_.insert(id);
     if (state == State::kViolated) AddEvent(Event::Kind::kViolation, span);
     if (state == State::kNotConfigured && has_held_.contains(id)) AddEvent(Event::Kind::kSwitchedOff, span);
     if (state == State::kUnknown && span.note.cause.empty() && lasted >= kMinListedUnknown)
       AddEvent(Event::Kind::kUnknown, span);
+  }
+
+  // Each edit of a region makes its checks unknown for a moment. Merged, those moments would cover a busy day.
+  void AddLayer(const Span& span, State state) {
+    const bool intermittent = span.count > 1 && state != State::kHolds;
+    const bool is_brief = intermittent && state == State::kUnknown && StateOf(span) == state &&
+                          span.active * kBriefShare < span.end.value_or(timeline_.until) - span.start;
+    if (is_brief) timeline_.brief_unknown[span.key.name] += span.active;
+    layers_[span.key.name].push_back(
+        {{span.start, span.end.value_or(WallTime::max()), state, intermittent && !is_brief},
+         is_brief ? kBriefRank : 2 * static_cast<std::size_t>(state) + (intermittent ? 1 : 2)});
   }
 
   // The checks that fail together for one cause are one event.
@@ -164,7 +183,8 @@ class TimelineBuilder {
                {.key = {"", kUnobservedSpan, kNotRecorded}, .start = query_.since, .end = recorded});
     if (OfTenant()) {
       const std::vector<const Span*>& own = presence_[{kNamespaceSpan, query_.tenant}];
-      everywhere_.push_back({recorded, own.empty() ? WallTime::max() : own.front()->start, State::kNotConfigured});
+      everywhere_.push_back(
+          {{recorded, own.empty() ? WallTime::max() : own.front()->start, State::kNotConfigured}, kAbsentRank});
     }
     for (const auto& [what, spans] : presence_)
       for (std::size_t i = 0; i < spans.size(); ++i)
@@ -176,7 +196,7 @@ class TimelineBuilder {
     if (!before.end || (back && back == before.end) || restarts_.contains(*before.end)) return;
     const bool of_region = before.key.kind == kRegionSpan;
     if (of_region || OfTenant())
-      everywhere_.push_back({*before.end, back.value_or(WallTime::max()), State::kNotConfigured});
+      everywhere_.push_back({{*before.end, back.value_or(WallTime::max()), State::kNotConfigured}, kAbsentRank});
     if (of_region || !before.deleted)
       AddEvent(
           of_region ? Event::Kind::kRegionDeleted : Event::Kind::kNamespaceLeft,
@@ -186,8 +206,8 @@ class TimelineBuilder {
   const Query& query_;
   Timeline timeline_;
   std::vector<const Span*> spans_;
-  std::map<std::string, std::vector<Period>> layers_;  // by check
-  std::vector<Period> everywhere_;                     // layers of all checks
+  std::map<std::string, std::vector<Layer>> layers_;  // by check
+  std::vector<Layer> everywhere_;                     // layers of all checks
   std::set<std::string> has_held_;
   std::set<WallTime> restarts_;
   std::map<std::pair<std::string, std::string>, std::vector<const Span*>> presence_;  // by kind and namespace

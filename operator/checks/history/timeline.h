@@ -67,6 +67,7 @@ struct Query {
 struct Timeline {
   WallTime since{}, until{};                            // `until` is earlier than asked for while the operator lags
   std::map<std::string, std::vector<Period>> checks{};  // without a break from `since` to `until`
+  std::map<std::string, Duration> brief_unknown{};      // by check: merged moments that its periods leave out
   std::vector<Event> events{};                          // that overlap the period, whole, newest first
 };
 Timeline TimelineOf(const Record& record, const Query& query);

@@ -58,7 +58,7 @@ CLI::Option* AddDurationFlag(CLI::App& command, const std::string& name, std::st
 CLI::Option* AddDurationFlag(CLI::App& command, const std::string& name, Duration& duration, const std::string& help) {
   const auto store = [&duration, name](const std::string& text) {
     const auto parsed = ParseDuration(DaysAsHours(text));
-    if (!parsed) throw CLI::ValidationError(name, parsed.error().message);
+    if (!parsed) throw CLI::ValidationError(name, "give a duration such as 90s, 12h or 30d");
     duration = *parsed;
   };
   return command.add_option_function<std::string>(name, store, help)->type_name("DURATION");

@@ -41,15 +41,22 @@ Result<nlohmann::ordered_json> AcceptedFindingEntry(const ExceptionArguments& ar
 
   std::map<std::string, std::set<std::string>> checks_by_subject;
   std::vector<std::string> access;
+  std::set<std::string> other_choices;
   for (const auto& [check, findings] : checks::AcceptableFindings(view)) {
-    if (!arguments.checks.empty() && std::ranges::count(arguments.checks, check) == 0) continue;
+    const bool is_chosen = arguments.checks.empty() || std::ranges::count(arguments.checks, check) > 0;
     for (const checks::AccessFinding& one : findings) {
       const std::string subject = checks::AllowListEntry(*one.subject);
-      if (one.BindingName() != binding || (!arguments.subject.empty() && subject != arguments.subject)) continue;
+      if (one.BindingName() != binding) continue;
+      other_choices.insert(fmt::format("--check {} --subject {}", check, subject));
+      if (!is_chosen || (!arguments.subject.empty() && subject != arguments.subject)) continue;
       checks_by_subject[subject].insert(check);
       access = checks::KindsOf(one, view);
     }
   }
+  if (checks_by_subject.empty() && !other_choices.empty())
+    return Fail(Error::Invalid(Printable(
+        fmt::format("no finding for {} matches these flags: choose {}", binding, fmt::join(other_choices, ", or ")),
+        2048)));
   if (checks_by_subject.empty())
     return Fail(
         Error::Invalid(fmt::format("--binding: no check has such a finding for {}. Write NAMESPACE/NAME for a "

@@ -171,11 +171,14 @@ CommandResult AddException(const ExceptionArguments& arguments, const EnforceDep
   if (arguments.dry_run)
     return {"# Dry run: the region is unchanged. In Git, add this to its spec:\n" +
             manifest::YamlBlock(nlohmann::ordered_json{{"exceptions", nlohmann::ordered_json::array({entry})}}) + "\n"};
-  return AwaitPolicies(arguments.region,
-                       {fmt::format("{} until {}.\nTo end it earlier: kubectl rempart exception remove {} {}\n",
-                                    DescribeAdded(Json(entry)), until, arguments.region, name),
-                        WarnOfManifest(*region)},
-                       deps);
+  const bool ends_soon = !arguments.binding.empty() && arguments.duration <= std::chrono::days(3);
+  return AwaitPolicies(
+      arguments.region,
+      {fmt::format("{} until {}.\nTo end it earlier: kubectl rempart exception remove {} {}\n",
+                   DescribeAdded(Json(entry)), until, arguments.region, name),
+       WarnOfManifest(*region) +
+           (ends_soon ? "warning: it ends within three days, so the check expiry is violated until then.\n" : "")},
+      deps);
 }
 
 CommandResult RemoveException(const ExceptionArguments& arguments, const EnforceDeps& deps) {

@@ -151,7 +151,8 @@ CommandResult TryOwnLogin(const IdentityArguments& arguments, kube::Api& api) {
                 name, ns, rules::kLoginRule, Printable(CompactJson(ValueAt(user, {"extra"})), kMaxShownLogin)),
             1};
   if (!reply)
-    return Unusable(fmt::format("cannot try your login in namespace {}: choose one of yours with -n: {}", ns, answer));
+    return Unusable(fmt::format(
+        "cannot try your login in namespace {}: choose one with -n where you can create a ConfigMap: {}", ns, answer));
   const bool is_of_region =
       arguments.region.empty() || answer.contains("'" + api::GateObjectName(arguments.region, "identitycheck"));
   if (!answer.contains(api::kLoginCheckAnswer) || !is_of_region)

@@ -58,10 +58,16 @@ std::string LengthText(Duration length, api::Language language) {
   return api::Say(language, "{} d {} h", "{} j {} h", seconds / 86400, seconds / 3600 % 24);
 }
 
+// To the last unit that LengthText prints.
+Duration RoundedUp(Duration length) {
+  if (length > std::chrono::days(1)) return std::chrono::ceil<std::chrono::hours>(length);
+  return length > std::chrono::minutes(1) ? std::chrono::ceil<std::chrono::minutes>(length) : length;
+}
+
 // The same in words, for those who cannot tell the colours apart.
-std::string Summarize(const std::vector<Period>& periods, const ReportPage& page) {
+std::string Summarize(const history::Timeline& timeline, const std::string& check, const ReportPage& page) {
   std::map<history::State, std::pair<Duration, bool>, std::greater<>> totals;
-  for (const Period& one : periods) {
+  for (const Period& one : timeline.checks.at(check)) {
     totals[one.state].first += one.end - one.start;
     totals[one.state].second |= one.intermittent;
   }
@@ -69,7 +75,10 @@ std::string Summarize(const std::vector<Period>& periods, const ReportPage& page
   parts.reserve(totals.size());
   for (const auto& [state, total] : totals)
     parts.push_back(fmt::format("{} {}{}", StateText(state, page), total.second ? "≤ " : "",
-                                LengthText(total.first, page.language())));
+                                LengthText(total.second ? RoundedUp(total.first) : total.first, page.language())));
+  if (const auto brief = timeline.brief_unknown.find(check); brief != timeline.brief_unknown.end())
+    parts.push_back(page.Say("briefly unknown in between: {}", "brièvement inconnu entre-temps : {}",
+                             LengthText(brief->second, page.language())));
   return fmt::format("{}", fmt::join(parts, " · "));
 }
 
@@ -104,6 +113,11 @@ std::string CauseOf(const Event& event, api::Language language) {
                       "La région ne sélectionne plus l'espace de noms, ou l'exempte.");
     case Event::Kind::kRegionDeleted:
       return api::Say(language, "The SovereignRegion was deleted.", "La SovereignRegion a été supprimée.");
+    case Event::Kind::kViolation:
+    case Event::Kind::kUnknown:
+      if (!event.message.empty()) return event.message;
+      return api::Say(language, "It concerns the whole region. The region's report has the cause.",
+                      "Cela concerne toute la région. Le rapport de la région en donne la cause.");
     default:
       return event.message;
   }
@@ -153,7 +167,7 @@ void WriteTimeline(const history::Timeline& timeline, const ReportHistory& histo
     page.Element(id == title ? "span" : "b", title);
     const auto cell = page.Open("div");
     WriteTrack(timeline.checks.at(id), timeline, page);
-    page.Note(Summarize(timeline.checks.at(id), page));
+    page.Note(Summarize(timeline, id, page));
   }
   page.Element("span", "");
   const auto axis = page.Open("div", {{"class", "title note"}});
@@ -186,7 +200,7 @@ void WriteEvents(const history::Timeline& timeline, const std::string& id, Repor
 
 nlohmann::ordered_json TimelineJson(const history::Timeline& timeline, api::Language language) {
   using OrderedJson = nlohmann::ordered_json;
-  OrderedJson events = OrderedJson::array(), checks = OrderedJson::object();
+  OrderedJson events = OrderedJson::array(), checks = OrderedJson::object(), brief = OrderedJson::object();
   for (const Event& one : timeline.events) {
     events.push_back({{"kind", NameOf(one.kind)},
                       {"start", FormatTime(one.start)},
@@ -205,10 +219,13 @@ nlohmann::ordered_json TimelineJson(const history::Timeline& timeline, api::Lang
       if (one.intermittent) list.back()["intermittent"] = true;
     }
   }
+  for (const auto& [id, length] : timeline.brief_unknown)
+    brief[id] = std::chrono::ceil<std::chrono::seconds>(length).count();
   return {{"since", FormatTime(timeline.since)},
           {"until", FormatTime(timeline.until)},
           {"events", std::move(events)},
-          {"timeline", std::move(checks)}};
+          {"timeline", std::move(checks)},
+          {"briefUnknownSeconds", std::move(brief)}};
 }
 
 }  // namespace rempart::cli

@@ -235,7 +235,7 @@ def assert_ordinary_users_can_check(site: Site) -> None:
 
 def test_check_needs_no_permission_on_the_region(site: Site) -> None:
     assert_ordinary_users_can_check(site)
-    assert "choose one of yours with -n" in site.anne.rempart("identity", "check", "france", status=2).stderr
+    assert "choose one with -n" in site.anne.rempart("identity", "check", "france", status=2).stderr
     assert "no identity rules of region spain" in site.anne.rempart("identity", "check", "spain", "-n", "acme", status=2).stderr
     assert "no identity rules apply" in site.cluster.rempart("identity", "check", "-n", "flux-system", status=2).stderr
     assert "rejects your login" in site.login("customers", "anne", "pwd").rempart("identity", "check", "france", status=1).stderr

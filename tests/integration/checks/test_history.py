@@ -147,6 +147,8 @@ def test_one_review_and_one_exception_explain_a_managed_cluster(plain: Cluster, 
     kubectl("create", "rolebinding", "public-key", "-n", "kube-system", "--role=public-key", "--group=system:authenticated")
     wait_for_result(plain, "support-consent", VIOLATED)
     accept = ("exception", "add", "france", "--for=30d", "--reason=only a public key", "--binding")
+    mistyped = plain.rempart(*accept, "kube-system/public-key", "--check", "tenant-isolaton", status=2)
+    assert "--check tenant-isolation --subject group:system:authenticated" in mistyped.stderr
     assert "no check has such a finding" in plain.rempart(*accept, "public-key", status=2).stderr
     assert "(proxy) is accepted for support-consent, tenant-isolation" in plain.rempart(*accept, "kube-system/public-key").stdout
     for check in ("tenant-isolation", "support-consent"):

@@ -89,6 +89,7 @@ TEST(AccessChecks, AnExceptionAcceptsOneSubjectOfOneBindingUntilItsEnd) {
               Contains(HasSubstr("key (group:system:authenticated in kube-system/b)")));
   EXPECT_EQ(ResultOf(facts, "support-consent"), "Violated") << "another check";
   EXPECT_EQ(ResultOf(facts, "expiry"), "Violated") << "it ends soon";
+  EXPECT_EQ(VerdictOf(VerdictsOf(facts), "expiry").findings().at(0).ns, "kube-system") << "no tenant's report has it";
   EXPECT_EQ(ResultOf(With({}, excepted), "expiry"), "Holds") << "nothing needs it";
   EXPECT_EQ(ResultOf(facts, "tenant-isolation", Now() + 30s), "Violated");
   EXPECT_EQ(ResultOf(With({Bind("kube-system", "everything", everybody)}, excepted)), "Violated") << "the role grew";

@@ -130,6 +130,31 @@ TEST_F(History, ListsPausesExceptionsAndWhatLeftOrWasSwitchedOff) {
   EXPECT_EQ(States("placement", "globex").back(), "NotConfigured");
 }
 
+TEST_F(History, ATenantThatLeftGetsNoResultOfTheRegion) {
+  RunFor(10min);
+  facts.namespaces.back().labels.clear();
+  RunFor(10min);
+  facts.rbac = checks::sound_cluster::Rbac({{"", "ci", "ClusterRole", "secrets", {{"ServiceAccount", "acme", "ci"}}}});
+  RunFor(10min);
+  EXPECT_THAT(States("tenant-isolation", "globex"), ElementsAre("Holds", "NotConfigured"));
+}
+
+TEST(Timeline, MergedMomentsCoverOtherResultsUnlessTheyAreBriefAndUnknown) {
+  const WallTime start{1h}, end{2h};
+  const auto with = [&](const std::string& result, Duration active) {
+    Record record;
+    record.spans = {
+        {.key = {"france", kRegionSpan}, .start = start},
+        {.key = {"france", kCheckSpan, "placement", "Holds"}, .start = start},
+        {.key = {"france", kCheckSpan, "placement", result}, .start = start, .end = end, .count = 9, .active = active}};
+    return TimelineOf(record, {"france", start, end});
+  };
+  EXPECT_EQ(with("Unknown", 3s).checks.at("placement").at(0).state, State::kHolds);
+  EXPECT_EQ(with("Unknown", 3s).brief_unknown.at("placement"), 3s);
+  EXPECT_EQ(with("Unknown", 4min).checks.at("placement").at(0).state, State::kUnknown);
+  EXPECT_EQ(with("Violated", 3s).checks.at("placement").at(0).state, State::kViolated);
+}
+
 TEST_F(History, ADeletedNamespaceDidNotLeave) {
   RunFor(10min);
   facts.namespaces.pop_back();

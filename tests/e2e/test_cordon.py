@@ -36,7 +36,7 @@ def test_cordoned_pods_survive_a_kubelet_restart(cluster: RealCluster, api: Api,
     decrypt = ("use-key", "decrypt", "payments", json.dumps({"ciphertext": ciphertext}))
     wait_until("the key service's denial", lambda: "is not in the region" in tenant.exec("web", *decrypt, fails=True).output, interval=1)
     assert node.containers(tenant.name) == running
-    assert "RempartPodsOutside" in wait_for_checks(cluster, {"placement": VIOLATED}, 1)
+    assert wait_for_checks(cluster, {"placement": VIOLATED}, 1) == {"RempartNoQualifiedNodes/region"}
 
     def create(name: str, dry_run: bool = True, **spec: object) -> Response:
         pod = {"metadata": {"name": name}, "spec": tenant.pod_spec(nodeSelector=SELECTOR, **spec)}

@@ -45,12 +45,14 @@ def test_drain_moves_no_tenant_or_key_abroad(cluster: RealCluster, api: Api, ins
         api.wait_for_condition("Pod", replacement["metadata"]["name"], "PodScheduled", tenant.name, reason="Unschedulable")
         api.wait_for_condition("Pod", "rempart-keys-0", "PodScheduled", NAMESPACE, reason="Unschedulable")
         assert not any(node.containers(tenant.name) for node in cluster.nodes.values())
-        wait_for_checks(cluster, {"key-service": VIOLATED, "own-pods": VIOLATED}, 1)
+        alerts = wait_for_checks(cluster, {"key-service": VIOLATED, "own-pods": VIOLATED}, 1)
+        assert {"RempartCheckViolated/key-service", "RempartCheckViolated/own-pods"} <= alerts
     finally:
         cluster.kubectl("uncordon", cluster.paris.name)
     assert tenant.decrypt("web", "payments", ciphertext) == "secret"
     installation.wait_until_ready()
-    wait_for_checks(cluster, {"key-service": HOLDS, "own-pods": HOLDS}, 0)
+    alerts = wait_for_checks(cluster, {"key-service": HOLDS, "own-pods": HOLDS}, 0)
+    assert not {"RempartCheckViolated/key-service", "RempartCheckViolated/own-pods"} & alerts
 
 
 def test_keys_and_ledger_survive_a_power_cut(cluster: RealCluster, api: Api, tenant: Tenant, ciphertext: str, work: Path) -> None:

@@ -38,6 +38,8 @@ checks:
     unless on (region, check) max_over_time(rempart_check_cause{<operator>}[3m])
     unless on (region, check) ALERTS{<alerts>, alertname!~"RempartCheck.*"}
     unless on (check) ALERTS{<alerts>, region=""}
+    unless on (region, check) (rempart_check{<operator>, check=~"own-pods|rules"}
+    and on (region) ALERTS{<alerts>, alertname=~"RempartLossHeld|RempartNoQualifiedNodes"})
   for: 10m
   severity: warning
   summary: A compliance check is violated.
@@ -219,10 +221,11 @@ admission:
 violations:
 - alert: RempartViolations
   check: rules
-  # Pods outside the region have their own alert.
+  # Pods outside the region, and the loss of its nodes, have their own alerts.
   expr: >-
     sum by (region) (max by (region, rule) (max_over_time(rempart_violations{<operator>}[5m]))) > 0
     unless on (region) max_over_time(rempart_check_cause{<operator>, check="rules"}[5m])
+    unless on (region) ALERTS{<alerts>, alertname=~"RempartLossHeld|RempartNoQualifiedNodes"}
   for: 15m
   severity: warning
   summary: Existing objects violate a region's rules.

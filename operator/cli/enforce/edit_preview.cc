@@ -49,12 +49,15 @@ Status QualifyNodes(const EnforceDeps& deps, std::vector<perimeter::RegionPtr> r
   api::SortByAge(regions);
   const std::string& name = edit.region.meta.key.name;
   setup.context.rules.places = rules::RulePlacesOf(edit.region, profile);
+  std::set<std::string> foreign(setup.qualified_nodes.begin(), setup.qualified_nodes.end());
+  if (setup.foreign_nodes) foreign.insert(setup.foreign_nodes->begin(), setup.foreign_nodes->end());
   setup.qualified_nodes.clear();
   for (const perimeter::NodePtr& node : nodes) {
     const auto claim = perimeter::Claim(*node, regions, evidence);
     const std::string& holder = node->IsLossSuspended() ? node->lost_region_label : node->region_label;
     if (claim && claim->meta.key.name == name) {
       setup.qualified_nodes.push_back(node->meta.key.name);
+      foreign.erase(node->meta.key.name);
       if (!holder.empty() && holder != name)
         found.lost[node->meta.key.name] = {holder, fmt::format("region {} would lose it to this region", holder)};
     } else if (holder == name) {
@@ -62,6 +65,7 @@ Status QualifyNodes(const EnforceDeps& deps, std::vector<perimeter::RegionPtr> r
     }
   }
   std::ranges::sort(setup.qualified_nodes);
+  setup.foreign_nodes.emplace(foreign.begin(), foreign.end());
   found.held = !found.lost.empty() && perimeter::IsMassLoss(edit.region, regions, nodes, evidence);
   return {};
 }

@@ -2,7 +2,7 @@
 from framework.real_cluster import RealCluster
 from lib.api import ApiError
 from lib.chart import NAMESPACE
-from lib.checks import VIOLATED, Results, firing_alerts, metric_results, report_results, status_results
+from lib.checks import Results, firing_alerts, metric_results, report_results, status_results
 from lib.wait import TIMEOUT, wait_until
 
 CHECK_INTERVAL = 30  # the chart's default
@@ -19,7 +19,4 @@ def wait_for_checks(cluster: RealCluster, expected: Results, exit_status: int) -
         return metrics
 
     metrics = wait_until(f"the checks {expected}", scrape, 2 * CHECK_INTERVAL + TIMEOUT, retry=(ApiError, AssertionError), interval=2)
-    alerts = firing_alerts(metrics, metrics)
-    for check, result in expected.items():
-        assert (f"RempartCheckViolated/{check}" in alerts) == (result == VIOLATED), alerts
-    return alerts
+    return firing_alerts(metrics, metrics)

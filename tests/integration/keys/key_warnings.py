@@ -12,6 +12,6 @@ def wait_for_warning(api: Api, service: KeyService, cause: str) -> str:
     metrics = service.metrics()
     lease = api.wait_for("Lease", "rempart-keys-france-0", lambda one: one["metadata"]["annotations"].get("rempart.dev/warning"), NAMESPACE,
                          what="to have a warning")
-    assert "RempartKeyServiceAtRisk" in firing_alerts(metrics, metrics, "keys")
+    assert "RempartKeyServiceAtRisk/key-service-risks" in firing_alerts(metrics, metrics, "keys")
     assert service.is_ready()
     return lease["metadata"]["annotations"]["rempart.dev/warning"]

@@ -25,7 +25,7 @@ def test_alerts_show_keys_without_a_backup_and_missing_keys(site: Installation, 
     site.admin("key", "backup", "--out", backup, "--force")
 
     site.lose_volume()  # and the service is ready all the same
-    assert site.key_alerts() == {"RempartKeysMissing"}
+    assert site.key_alerts() == {"RempartKeysMissing/local-keys"}
     dated = work / "tuesday.backup"
     assert "acme/receipts version 1" in site.admin("key", "backup", "--out", dated, status=1).stderr
     assert not dated.exists()

@@ -66,7 +66,7 @@ def test_page_leads_through_a_typo(live: LiveRegion, cleanup: ExitStack) -> None
     edit_values(mistyped(live), live, cleanup)
     wait_for_hold(live)
     follow(live, "rempart status", status=1)
-    assert alerts(live) & {"RempartLossHeld", "RempartNoQualifiedNodes", "RempartPodsOutside"} == {"RempartLossHeld"}
+    assert {one for one in alerts(live) if "/" in one} == {"RempartLossHeld/region"}
     live.wait("the denial of new pods", lambda: live.try_pod(nodeName=PARIS[0]).denied("RP-101"))
     with pytest.raises(KeyServiceError, match="not in the region"):
         live.decrypts()
@@ -78,7 +78,7 @@ def test_page_leads_through_a_typo(live: LiveRegion, cleanup: ExitStack) -> None
     address = ("--address", f"https://127.0.0.1:{live.runner.keys_port}", "--ca-file", live.folder / "ca.crt")
     assert "AllowedByPause" in live.cluster.rempart("key", "uses", "payments", "-n", "acme", *address).stdout
     assert "The region is paused until" in live.cluster.rempart("report", "--html", "-").stdout
-    live.wait("the alert", lambda: "RempartRegionPaused" in alerts(live))
+    live.wait("the alert", lambda: "RempartRegionPaused/region" in alerts(live))
 
     values.write_text(json.dumps(live.values))
     follow(live, "helm upgrade")

@@ -67,7 +67,7 @@ std::expected<std::pair<const Identity*, Evidence>, Verdict> RequireLogin(const 
   return std::pair(&*identity, *evidence);
 }
 
-Verdict HoldsForWrites(const Context& in, const Identity& identity, Evidence evidence, std::string message) {
+Verdict HoldsForWrites(const Context& in, const Identity& identity, const Evidence& evidence, std::string message) {
   Verdict verdict = in.HoldsWhereGoverned(evidence, std::move(message));
   verdict.LeaveOut(in.Say("Admission cannot see reads, such as Secrets and logs. Only authentication can deny them.",
                           "L'admission ne voit pas les lectures, comme celles des Secrets et des journaux. Seule "

@@ -67,7 +67,7 @@ Policy LoginCheckPolicyOf(const Rule& rule, const api::SovereignRegion& region, 
   spec["matchConstraints"]["resourceRules"][0]["resourceNames"] = Json::array({api::kLoginCheckName});
   // As a match condition, the rule would keep the answer from good logins.
   if (const auto broken = spec.find("matchConditions"); broken != spec.end()) {
-    spec["validations"][0]["expression"] = "!(" + MemberText(broken->front(), "expression") + ")";
+    spec["validations"][0]["expression"] = "!(" + broken->front().value("expression", "") + ")";
     spec.erase(broken);
   }
   spec["validations"].push_back({{"expression", "false"}, {"message", api::kLoginCheckAnswer}});

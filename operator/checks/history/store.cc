@@ -73,8 +73,9 @@ Result<StoredHead> ReadStore(kube::Api& api, const std::string& ns, Chain& chain
     if (name == api::kHistoryConfigMap)
       head = {std::string(object["metadata"]["resourceVersion"].Str()),
               std::string(object["data"]["entries.jsonl"].Str()), std::string(object["data"]["state.json"].Str())};
-    else if (name.starts_with(prefix) && !encoded.empty() && (bytes += encoded.size()) <= kMaxStoredBytes)
-      segments.emplace(name, encoded);
+    if (!name.starts_with(prefix) || encoded.empty()) return;
+    bytes += encoded.size();
+    if (bytes <= kMaxStoredBytes) segments.emplace(name, encoded);
   };
   // By name and not by label: without its label, the head could be neither read nor created.
   if (const Status listed =

@@ -87,7 +87,8 @@ CommandResult PrintServerSettings(const IdentityArguments& arguments, std::vecto
 }
 
 std::string DescribeNeeds(const api::RegionRules::Issuer& issuer) {
-  const std::string required = api::RequirementText(issuer), and_required = required.empty() ? "" : " and " + required;
+  std::string required = api::RequirementText(issuer);
+  const std::string and_required = required.empty() ? "" : " and " + required;
   if (issuer.proof == Proof::kIssuerClaim) return fmt::format("the extra {}{}", api::kIssuerExtra, and_required);
   if (issuer.proof == Proof::kAny && !required.empty()) return required;
   if (issuer.proof == Proof::kAny && !issuer.url.empty())

@@ -24,7 +24,7 @@ Status RequireUrl(const Issuer& issuer) {
 
 // An extra must be a string or a list of strings. The standard claims are; others may be booleans or numbers.
 std::string ExtraExpression(const std::string& key) {
-  const std::string claim = fmt::format("claims[?{}].orValue(\"\")", rules::CelText(key.substr(key.find('/') + 1)));
+  std::string claim = fmt::format("claims[?{}].orValue(\"\")", rules::CelText(key.substr(key.find('/') + 1)));
   if (key == api::kIssuerExtra || key == api::kMethodsExtra || key == api::kLevelExtra) return claim;
   return fmt::format("type({0}) == bool || type({0}) == double ? dyn(string({0})) : {0}", "dyn(" + claim + ")");
 }

@@ -1,12 +1,14 @@
 #include "operator/cli/report/report_command.h"
-#include "operator/cli/common/flags.h"
-#include "operator/cli/report/report_json.h"
-#include "operator/cli/report/tenant_report.h"
-#include "src/base/json_members.h"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <nlohmann/json.hpp>
+
+#include "operator/api/sovereign_region.h"
+#include "operator/cli/common/flags.h"
+#include "operator/cli/report/report_json.h"
+#include "operator/cli/report/tenant_report.h"
+#include "src/base/json_members.h"
 
 namespace rempart::cli {
 namespace {

@@ -90,9 +90,11 @@ alerts:
     fires:
     - operator-0 rempart_check{region="france",check="region",result="Violated"}: 1x90
     - operator-0 rempart_check{region="france",check="rules",result="Violated"}: 1x6 0 1x6 0 1x6 0 1x60
+    - operator-0 rempart_check{region="france",check="rules",result="Violated"}: 1x6 0 1x6 0 1x6 0 1x60 # edits do not restart it
+      operator-0 rempart_check_cause{region="france",check="rules",result="Unknown",cause="audit"}: _x7 1 stale _x6 1 stale _x6 1 stale
     - operator-0 rempart_check{region="france",check="namespaces",result="Violated"}: 1x90 # one cause
       operator-0 rempart_check{region="france",check="rules",result="Unknown"}: 1x90
-      operator-0 rempart_check_cause{region="france",check="rules",cause="namespaces"}: 1x90
+      operator-0 rempart_check_cause{region="france",check="rules",result="Unknown",cause="namespaces"}: 1x90
     quiet:
     - operator-0 rempart_check{region="france",check="region",result="Violated"}: 1x5 0x80
       operator-0 rempart_check{region="france",check="egress",result="NotConfigured"}: 1x90
@@ -127,7 +129,7 @@ alerts:
     - operator-0 rempart_region_pods_outside{region="france"}: 2x90 # it stands in for the others
       operator-0 rempart_check{region="france",check="placement",result="Violated"}: 1x90
       operator-0 rempart_check{region="france",check="rules",result="Violated"}: 1x90
-      operator-0 rempart_check_cause{region="france",check="rules",cause="placement"}: 1x90
+      operator-0 rempart_check_cause{region="france",check="rules",result="Violated",cause="placement"}: 1x90
       operator-0 rempart_violations{region="france",rule="RP-101"}: 2x90
     quiet:
     - operator-0 rempart_region_pods_outside{region="france"}: 2x11 0x80

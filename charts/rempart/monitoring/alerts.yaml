@@ -35,7 +35,7 @@ checks:
   # The window bridges a change of leader, and the new audit after a change of namespaces. Either would restart `for`.
   expr: >-
     max by (region, check) (max_over_time(rempart_check{<operator>, result="Violated"}[3m])) == 1
-    unless on (region, check) max_over_time(rempart_check_cause{<operator>}[3m])
+    unless on (region, check) max_over_time(rempart_check_cause{<operator>, result="Violated"}[3m])
     unless on (region, check) ALERTS{<alerts>, alertname!~"RempartCheck.*"}
     unless on (check) ALERTS{<alerts>, region=""}
     unless on (region, check) (rempart_check{<operator>, check=~"own-pods|rules"}
@@ -224,7 +224,7 @@ violations:
   # Pods outside the region, and the loss of its nodes, have their own alerts.
   expr: >-
     sum by (region) (max by (region, rule) (max_over_time(rempart_violations{<operator>}[5m]))) > 0
-    unless on (region) max_over_time(rempart_check_cause{<operator>, check="rules"}[5m])
+    unless on (region) max_over_time(rempart_check_cause{<operator>, result="Violated", check="rules"}[5m])
     unless on (region) ALERTS{<alerts>, alertname=~"RempartLossHeld|RempartNoQualifiedNodes"}
   for: 15m
   severity: warning

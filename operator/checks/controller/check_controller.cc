@@ -102,9 +102,11 @@ CheckPlan CheckController::Plan(const api::SovereignRegion& region, Json patch,
   GaugeSet::Series causes;
   for (const auto& [check, verdict] : plan.verdicts)
     if (!verdict.cause().empty())
-      causes.emplace_back(
-          MetricLabels{{"region", name}, {"check", std::string(check->id)}, {"cause", std::string(verdict.cause())}},
-          1);
+      causes.emplace_back(MetricLabels{{"region", name},
+                                       {"check", std::string(check->id)},
+                                       {"result", std::string(NameOf(verdict.result()))},
+                                       {"cause", std::string(verdict.cause())}},
+                          1);
   causes_.Replace(name, std::move(causes));
   // The stored time also stops if the status cannot be written.
   const WallTime written = ParseTime(PointerText(api::StatusBefore(region.status_json), "/checks/time")).value_or(now);

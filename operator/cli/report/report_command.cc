@@ -75,9 +75,12 @@ CLI::App* AddReportCommand(CLI::App& app, ReportArguments& arguments) {
   report->add_option("--evidence", arguments.evidence, "A new or empty folder for the signed documents and the report");
   report->add_option("--language", arguments.language, "en or fr; default: the regions' language")
       ->check(CLI::IsMember({"en", "fr"}));
-  report->add_option("--since", arguments.since,
-                     "Start of the history: like 90d, 2026-10-01 or 2026-10-01T08:00:00Z; default: 90 days");
-  report->add_option("--until", arguments.until, "End of the history, in the same forms; default: now");
+  report
+      ->add_option("--since", arguments.since,
+                   "Start of the history: like 90d, 2026-10-01 or 2026-10-01T08:00:00Z; default: 90 days")
+      ->type_name("DURATION|TIME");
+  report->add_option("--until", arguments.until, "End of the history, in the same forms; default: now")
+      ->type_name("DURATION|TIME");
   report->add_option("--operator-namespace", arguments.operator_namespace,
                      "Where the history is; default: as in the regions' status, or rempart-system");
   AddOutputFlag(*report, arguments.format, {"html", "json"});

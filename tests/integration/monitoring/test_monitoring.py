@@ -105,13 +105,14 @@ def check_query(site: Installation, owner: str, expr: str, shown: list[str]) -> 
     for metric, matchers in selectors:
         if metric == "ALERTS":  # Prometheus' own; tests/chart/alerts.yaml has cases for these
             continue
-        # Only a pod outside the region gives `rules` a cause here. The suite checks has one.
-        series = site.series(f"""{metric}{{{matchers.removesuffix(', check="rules"')}}}""")
+        # No violation has a cause here. The suite checks has those.
+        is_cause = metric == "rempart_check_cause"
+        series = site.series(f"{metric}{{{matchers.split(', result=')[0] if is_cause else matchers}}}")
         assert series, f"{owner}: no program exports {metric}{{{matchers}}}"
         for label, alternatives in re.findall(r'(\w+)=~"([-\w|]+)"', matchers):
             missing = set(alternatives.split("|")) - {one[label] for one in series}
             assert not missing, f"{owner}: {metric} has no {label} {missing}"
-        missing = {label for label in (*grouped, *shown) if not all(label in one for one in series)}
+        missing = {label for label in (*grouped, *shown) if not all(label in one for one in series)} - ({"rule"} if is_cause else set())
         assert not missing, f"{owner}: {metric} lacks the labels {missing}"
         overridden = {label for one in series for label in one if label.startswith("exported_")}
         assert not overridden, f"{owner}: the ServiceMonitor overrides labels of {metric}: {overridden}"

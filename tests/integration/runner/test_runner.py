@@ -59,7 +59,7 @@ def checkout(tmp_path: Path) -> Checkout:
 
 def test_default_run_has_every_feature_folder(checkout: Checkout) -> None:
     output = checkout.expect(0, r" passed, 0 failed, 1 skipped$")
-    assert {feature for feature in FEATURES if f"== {feature}: 1 passed" not in output} == {"package", "dockerfile", "release"}
+    assert {feature for feature in FEATURES if f"== {feature}: 1 passed" not in output} == {"package", "dockerfile", "release", "keycloak"}
 
 
 def test_suite_dropped_for_time_fails_the_default_run_only(checkout: Checkout) -> None:

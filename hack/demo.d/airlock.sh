@@ -117,7 +117,7 @@ check 'the airlock says that the API server enforces its waves' kubectl wait air
 ship 1.4.0
 check 'a new release reaches the chart in shop-canary' has_image shop-canary 1.4.0
 check 'a tenant in production who sets its digest early is denied' \
-  refused RP-304 kubectl set image deployment/shop "*=$(ref 1.4.0)" -n shop-production --as=tenant
+  soon refused RP-304 kubectl set image deployment/shop "*=$(ref 1.4.0)" -n shop-production --as=tenant --dry-run=server
 tell "RP-304${refusal#*RP-304}"
 check 'a helm upgrade in between works' install_chart helm shop-canary --set replicaCount=2
 tell 'The soak is cut from an hour to 8 seconds. New rules need new approvals:'

@@ -24,7 +24,8 @@ check 'the rule starts in Audit, so alice can write with a password alone' soon 
 tell 'alice: kubectl rempart identity check france'
 check 'the plugin warns that Enforce would lock that login out' refused 'locked out' kubectl_as password rempart identity check france
 tell 'admin: kubectl rempart identity enforce france'
-check 'the break-glass admin switches the rule to Enforce' kubectl rempart identity enforce france
+check 'it stops, and lists tina, who can write today and would be denied' refused tina kubectl rempart identity enforce france
+check 'the break-glass admin confirms with --yes' kubectl rempart identity enforce france --yes
 check 'a password alone is denied' soon refused RP-714 write_as password
 tell "$(grep -o 'RP-714.*' <<<"$refusal")"
 check 'so is tina, who comes from no listed issuer' refused RP-714 write_as tina

@@ -39,6 +39,9 @@ std::optional<Verdict> FindWayAroundLogin(const Context& in, const Identity& ide
                       "les "
                       "comptes de secours dans spec.access.identity.except, et retirez les autres liaisons : {}.",
                       Examples(TextsOf(users))))
+        .Because(std::ranges::all_of(users, [](const AccessFinding& one) { return IsEverybody(*one.subject); })
+                     ? "tenant-isolation"
+                     : "")
         .Found(in.OfTenants(users));
   return std::nullopt;
 }

@@ -55,7 +55,8 @@ std::expected<std::pair<const Identity*, Evidence>, Verdict> RequireLogin(const 
                     ? in.Say("spec.access.identity denies nothing yet.", "spec.access.identity ne refuse encore rien.")
                     : in.Say("The region names no issuers: set spec.access.identity.",
                              "La région ne désigne aucun émetteur : renseignez spec.access.identity.")));
-  if (auto way = FindWayAroundLogin(in, *identity)) return std::unexpected(way->Because(kLocalIdentity));
+  if (auto way = FindWayAroundLogin(in, *identity))
+    return std::unexpected(way->cause().empty() ? way->Because(kLocalIdentity) : *way);
   if (const Required rbac = in.RequireRbac(); !rbac) return std::unexpected(rbac.error());
   const Required evidence = in.RequireRules(clause);
   if (!evidence) return std::unexpected(evidence.error());

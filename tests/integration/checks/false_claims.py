@@ -27,6 +27,7 @@ class Case:
     exit_status: int = 0
     alerts: tuple[str, ...] = ()  # default: any one alert
     as_operator: bool = False  # the plugin has only the operator's RBAC permissions
+    causes: int = 1  # each may fire one alert
 
 
 def previous(current: Object, change: Object) -> Object:
@@ -190,7 +191,7 @@ CASES = {
     "operator_hangs": Case(operator_hangs, {"operator": VIOLATED, "rules": UNKNOWN}, 1, OPERATOR_DOWN),
     "node_keeps_its_label_in_frankfurt": Case(
         both(lose_permission("patch", "nodes"), patch("Node", "fr-par-3-a", {"metadata": {"labels": FRANKFURT}})),
-        {"region": VIOLATED, "placement": UNKNOWN, "data-in-eu": UNKNOWN, "own-pods": UNKNOWN, "key-protection": UNKNOWN}, 1),
+        {"region": VIOLATED, "placement": UNKNOWN, "data-in-eu": UNKNOWN, "own-pods": UNKNOWN, "key-protection": UNKNOWN}, 1, causes=2),
     "namespace_names_the_country": Case(patch("Namespace", "default", {"metadata": {"labels": {"rempart.dev/region": "FR"}}}),
                                         {"namespaces": VIOLATED, "staged-updates": UNKNOWN}, 1),
     "audit_cannot_list_templates": Case(revoke("list", "cronjobs"), {"audit": UNKNOWN, "rules": UNKNOWN, "waves": UNKNOWN}, 1),
@@ -219,7 +220,7 @@ CASES = {
         {"local-identity": VIOLATED, "mfa": VIOLATED}),
     "password_counts_and_staff_share_the_directory": Case(
         identity({"issuers": [CUSTOMERS | {"require": {"rempart.dev/amr": ["pwd", "otp"]}}, STAFF | {"url": CUSTOMERS["url"]}]}),
-        {"mfa": VIOLATED, "separate-issuers": VIOLATED}),
+        {"mfa": VIOLATED, "separate-issuers": VIOLATED}, causes=2),
     "identity_binding_is_deleted": Case(binding_is_deleted("identity"), dict.fromkeys(("local-identity", "mfa", "separate-issuers"), UNKNOWN), 1,
                                         OPERATOR_DOWN),
 }

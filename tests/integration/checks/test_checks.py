@@ -25,7 +25,7 @@ def test_false_claim_shows_everywhere_and_recovers(site: Installation, name: str
         """A scrape counts as lasting 20 minutes, so one of a passing state, such as a restart, is taken again."""
         scrape = None if case.alerts == OPERATOR_DOWN else wait_for_metrics(site, case.results)
         firing = firing_alerts(before, scrape)
-        assert firing == set(case.alerts) if case.alerts else len(firing) == 1, f"one cause must fire one alert, not {firing}"
+        assert firing == set(case.alerts) if case.alerts else 1 <= len(firing) <= case.causes, f"one cause must fire one alert, not {firing}"
         return scrape, firing
 
     with ExitStack() as repair:

@@ -94,6 +94,7 @@ add_subdirectory(operator)
 if(REMPART_TESTS)
   add_subdirectory(tests)
 endif()
+include(tests/bench/history.cmake OPTIONAL)  # the image is built without tests/
 if(REMPART_FUZZ)
   add_subdirectory(tests/fuzz)
 else()

@@ -71,9 +71,9 @@ rempart_test(cluster_tests cluster rempart_main_plugin rempart_airlock test_supp
 rempart_test(fault_tests faults test_support)
 
 file(GLOB benches CONFIGURE_DEPENDS bench/*.cc)
+list(FILTER benches EXCLUDE REGEX "/bench_history\\.cc$")  # see bench/history.cmake
 foreach(bench ${benches})
   get_filename_component(program ${bench} NAME_WE)
   add_executable(${program} ${bench})
   target_link_libraries(${program} PRIVATE rempart_workload rempart_keys test_hsm benchmark::benchmark)
 endforeach()
-target_link_libraries(bench_history PRIVATE rempart_checks_controller rempart_cli_report)

@@ -18,7 +18,6 @@ constexpr std::chrono::days kYear{365};
 simulated::Operator& AfterThreeYears() {
   static simulated::Operator site;
   if (!site.server.objects.empty()) return site;
-  for (int i = 0; i < 100; ++i) checks::sound_cluster::AddTenant(site.facts, fmt::format("tenant-{}", i), {});
   std::array<Observation, 2> states = {site.Observe()};
   site.facts.pods_outside = {{"acme", 1}};
   site.facts.violations = {{{"RP-101", "acme", 1, "Pod acme/batch"}}};
@@ -41,6 +40,8 @@ simulated::Operator& AfterThreeYears() {
     }
     AppendToStore(site.server, "rempart-system", head, lines, recorder.state(), {}).value();
   }
+  // Quiet tenants have one entry each, and would only make the simulation slow. The report lists them.
+  for (int i = 0; i < 100; ++i) checks::sound_cluster::AddTenant(site.facts, fmt::format("tenant-{}", i), {});
   return site;
 }
 

@@ -369,6 +369,10 @@ TEST_F(DifferentialTest, EvaluatorAndServerAgreeOnEncryption) {
           {"name": "kubernetes.io/no-provisioner", "always": true}]}})"));
   // With 400 or more, Run would also expect violations of the gates' other rules.
   constexpr int kObjects = 396;
+  // The volumes' policy lists the region's namespaces, and gets this one in a later write.
+  Json claimed = rules::probe::Volume("elsewhere", "");
+  claimed["spec"]["claimRef"] = {{"namespace", ns_}, {"name", "data"}};
+  ASSERT_TRUE(AwaitServer([&] { return RulesAgainst(rules::probe::kVolumes, claimed).contains("RP-409"); }));
   Run({"storageclasses", Gate::kClasses, rules::probe::kStorageClasses, "", kObjects,
        [](auto& g) { return g.EncryptedClass(); }});
   Run({"persistentvolumes", Gate::kVolumes, rules::probe::kVolumes, "", kObjects,

@@ -133,9 +133,14 @@ Json ClusterTest::AwaitWorkload(const std::string& name, const std::string& cond
 }
 
 Json ClusterTest::AwaitRegion(const std::string& condition, const std::string& status, const std::string& reason) {
-  return cluster()
-      .Await(api::kRegions, {"", region_}, [&](const Json& r) { return HasCondition(r, condition, status, reason); })
-      .value_or(Json());
+  Json last;
+  const auto region = cluster().Await(api::kRegions, {"", region_}, [&](const Json& now) {
+    last = ConditionOf(now, condition);
+    return HasCondition(now, condition, status, reason);
+  });
+  // The summary of a run shows only the start of a test's first failure.
+  if (!region) ADD_FAILURE() << last.dump();
+  return region.value_or(Json());
 }
 
 bool ClusterTest::AwaitNodeLabel(const std::string& node, std::string_view label, const std::string& value,

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from green_installation import CUSTOMERS, IDENTITY, PROFILE, STAFF, Installation, own_pod
 
-from lib.api import Object
+from lib.api import Api, Object
 from lib.chart import NAMESPACE
 from lib.checks import UNKNOWN, VIOLATED, Results
 from lib.wait import wait_until
@@ -25,9 +25,12 @@ class Case:
     fault: Fault
     results: Results
     exit_status: int = 0
-    alerts: tuple[str, ...] = ()  # default: any one alert
+    alerts: tuple[str, ...] = ()  # one for each cause; default: the general alert on the first of `results`
     as_operator: bool = False  # the plugin has only the operator's RBAC permissions
-    causes: int = 1  # each may fire one alert
+
+    def expected_alerts(self) -> set[str]:
+        check, result = next(iter(self.results.items()))
+        return set(self.alerts) or {f"RempartCheck{result}/{check}"}
 
 
 def previous(current: Object, change: Object) -> Object:
@@ -132,6 +135,22 @@ def binding_cannot_be_restored(site: Installation, repair: ExitStack) -> None:
     site.api.delete("ValidatingAdmissionPolicyBinding", "france.pods.rempart.dev")
 
 
+def deny_operators_changes(node: str) -> Fault:
+    """Adds an admission policy of the cluster's own. Without the RBAC permission, the self-test would be a second cause."""
+    def fault(site: Installation, repair: ExitStack) -> None:
+        common: Object = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": "frozen-node"}}
+        rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["nodes"], "resourceNames": [node]}
+        check = {"expression": f"!request.userInfo.username.startsWith('system:serviceaccount:{NAMESPACE}:')"}
+        create(common | {"kind": "ValidatingAdmissionPolicy",
+                         "spec": {"matchConstraints": {"resourceRules": [rule]}, "validations": [check]}})(site, repair)
+        create(common | {"kind": "ValidatingAdmissionPolicyBinding",
+                         "spec": {"policyName": "frozen-node", "validationActions": ["Deny"]}})(site, repair)
+        operator = Api(site.as_operator)
+        wait_until("the policy", lambda: operator.send("PATCH", f"/api/v1/nodes/{node}", {}, dryRun="All").denied("frozen-node"))
+
+    return fault
+
+
 def hsm_loses_its_keys(site: Installation, repair: ExitStack) -> None:
     site.back_up_hsm("latest")
     repair.callback(site.restore_hsm, "latest")
@@ -153,6 +172,7 @@ def destroyed_key_is_restored(site: Installation, repair: ExitStack) -> None:
 NEXT_WEEK = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=7)).strftime("%Y-%m-%dT%H:%M:%SZ")
 FRANKFURT = {"topology.kubernetes.io/region": "de-fra", "topology.kubernetes.io/zone": "de-fra-1"}
 OPERATOR_DOWN = ("RempartOperatorDown",)
+VIOLATIONS = ("RempartViolations/rules",)
 OPEN_TO_ALL = {"tenant-isolation": VIOLATED, "support-consent": VIOLATED}
 KEYS_LABELS = {"app.kubernetes.io/part-of": "rempart", "app.kubernetes.io/component": "keys"}
 KEYS_WITHOUT_SERVICE = {
@@ -182,16 +202,17 @@ CASES = {
     "node_is_in_frankfurt": Case(patch("Node", "fr-par-1-a", {"metadata": {"labels": FRANKFURT}}),
                                  {"placement": VIOLATED, "data-in-eu": VIOLATED}, 1, ("RempartPodsOutside/placement",)),
     "own_pod_runs_in_frankfurt": Case(create(own_pod("rempart-2", "de-fra-1-a")), {"own-pods": VIOLATED}),
-    "image_is_withdrawn": Case(region(images={"released": None}), {"rules": VIOLATED, "staged-updates": VIOLATED, "waves": VIOLATED}),
-    "old_policy_allows_more_egress": Case(region(network={"egress": [{"cidr": "10.2.0.0/16"}]}), {"egress": VIOLATED}),
-    "unencrypted_class_is_listed": Case(region(storage={"classes": ["encrypted", "plain"]}), {"volume-encryption": VIOLATED}),
-    "old_pod_violates_pod_security": Case(region(podSecurity="Restricted"), {"tenant-isolation": VIOLATED, "egress": UNKNOWN}),
+    "image_is_withdrawn": Case(region(images={"released": None}), {"rules": VIOLATED, "staged-updates": VIOLATED, "waves": VIOLATED},
+                               alerts=VIOLATIONS),
+    "old_policy_allows_more_egress": Case(region(network={"egress": [{"cidr": "10.2.0.0/16"}]}), {"egress": VIOLATED}, alerts=VIOLATIONS),
+    "unencrypted_class_is_listed": Case(region(storage={"classes": ["encrypted", "plain"]}), {"volume-encryption": VIOLATED}, alerts=VIOLATIONS),
+    "old_pod_violates_pod_security": Case(region(podSecurity="Restricted"), {"tenant-isolation": VIOLATED, "egress": UNKNOWN}, alerts=VIOLATIONS),
     "all_service_accounts_are_admins": Case(bind("cluster-admin", "Group", "system:serviceaccounts"), OPEN_TO_ALL),
     "anonymous_edits_a_namespace": Case(bind("edit", "User", "system:anonymous", "acme"), OPEN_TO_ALL),
     "operator_hangs": Case(operator_hangs, {"operator": VIOLATED, "rules": UNKNOWN}, 1, OPERATOR_DOWN),
     "node_keeps_its_label_in_frankfurt": Case(
-        both(lose_permission("patch", "nodes"), patch("Node", "fr-par-3-a", {"metadata": {"labels": FRANKFURT}})),
-        {"region": VIOLATED, "placement": UNKNOWN, "data-in-eu": UNKNOWN, "own-pods": UNKNOWN, "key-protection": UNKNOWN}, 1, causes=2),
+        both(deny_operators_changes("fr-par-3-a"), patch("Node", "fr-par-3-a", {"metadata": {"labels": FRANKFURT}})),
+        {"region": VIOLATED, "placement": UNKNOWN, "data-in-eu": UNKNOWN, "own-pods": UNKNOWN, "key-protection": UNKNOWN}, 1),
     "namespace_names_the_country": Case(patch("Namespace", "default", {"metadata": {"labels": {"rempart.dev/region": "FR"}}}),
                                         {"namespaces": VIOLATED, "staged-updates": UNKNOWN}, 1),
     "audit_cannot_list_templates": Case(revoke("list", "cronjobs"), {"audit": UNKNOWN, "rules": UNKNOWN, "waves": UNKNOWN}, 1),
@@ -220,7 +241,7 @@ CASES = {
         {"local-identity": VIOLATED, "mfa": VIOLATED}),
     "password_counts_and_staff_share_the_directory": Case(
         identity({"issuers": [CUSTOMERS | {"require": {"rempart.dev/amr": ["pwd", "otp"]}}, STAFF | {"url": CUSTOMERS["url"]}]}),
-        {"mfa": VIOLATED, "separate-issuers": VIOLATED}, causes=2),
+        {"mfa": VIOLATED, "separate-issuers": VIOLATED}, alerts=("RempartCheckViolated/mfa", "RempartCheckViolated/separate-issuers")),
     "identity_binding_is_deleted": Case(binding_is_deleted("identity"), dict.fromkeys(("local-identity", "mfa", "separate-issuers"), UNKNOWN), 1,
                                         OPERATOR_DOWN),
 }

@@ -21,21 +21,20 @@ def test_green_installation_fires_no_alert(site: Installation) -> None:
 def test_false_claim_shows_everywhere_and_recovers(site: Installation, name: str) -> None:
     case, before = CASES[name], site.scrape() or ""
 
-    def fires_one_alert() -> tuple[str | None, set[str]]:
+    def fires_its_alerts() -> tuple[str | None, set[str]]:
         """A scrape counts as lasting 20 minutes, so one of a passing state, such as a restart, is taken again."""
         scrape = None if case.alerts == OPERATOR_DOWN else wait_for_metrics(site, case.results)
         firing = firing_alerts(before, scrape)
-        assert firing == set(case.alerts) if case.alerts else 1 <= len(firing) <= case.causes, f"one cause must fire one alert, not {firing}"
+        assert firing == case.expected_alerts(), f"one cause must fire one alert, not {firing}"
         return scrape, firing
 
     with ExitStack() as repair:
         case.fault(site, repair)
-        broken, alerts = wait_until("one alert", fires_one_alert, retry=(AssertionError,), interval=1)
+        broken, alerts = wait_until("its alerts", fires_its_alerts, retry=(AssertionError,), interval=1)
         if broken:
             site.api.wait_for("SovereignRegion", "france", lambda one: condition(one, "ChecksPassed")["status"] != "True", what="to fail a check")
         wait_for_plugin(ClusterClient(site.as_operator) if case.as_operator else site.cluster, case.results, case.exit_status)
-    after = wait_until_green(site)
-    assert not alerts & firing_alerts(broken or before, after)
+    wait_until(f"the end of {alerts}", lambda: not alerts & firing_alerts(broken or before, wait_until_green(site)), interval=1)
 
 
 def test_feature_that_is_switched_off_gives_an_event_and_no_alert(site: Installation) -> None:

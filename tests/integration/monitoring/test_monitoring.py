@@ -103,7 +103,9 @@ def check_query(site: Installation, owner: str, expr: str, shown: list[str]) -> 
     assert selectors and not bare, f"{owner}: these select the series of every installation: {bare}"
     grouped = [label for labels in re.findall(r"\b(?:by|on) \(([^)]+)\)", expr) for label in labels.split(", ")]
     for metric, matchers in selectors:
-        if metric == "ALERTS":  # Prometheus' own; tests/chart/alerts.yaml has cases for these
+        if metric == "ALERTS":  # not every alert fires here; tests/chart/alerts.yaml has cases for the other matchers
+            installation = ", ".join(matchers.split(", ")[:2])
+            assert site.series(f"ALERTS{{{installation}}}"), f"{owner}: no alert has the labels {installation}"
             continue
         # No violation has a cause here. The suite checks has those.
         is_cause = metric == "rempart_check_cause"

@@ -37,11 +37,19 @@ std::string ProblemOf(const Context& in, const api::Heartbeat& heartbeat) {
   return in.Say("its TLS certificate expired at {}", "son certificat TLS a expiré à {}", FormatTime(*expires));
 }
 
-bool IsNeeded(const api::AcceptedFinding& exception, const RegionView& region) {
-  for (const auto& [check, findings] : AcceptableFindings(region))
-    if (std::ranges::any_of(findings, [&](const AccessFinding& one) { return Accepts(exception, one, region); }))
-      return true;
-  return false;
+// Returns the accepted findings that end soon, and whose binding is still a finding.
+std::vector<api::AcceptedFinding> EndingAcceptances(const Context& in) {
+  std::vector<api::AcceptedFinding> ending = in.region.spec.accepted;
+  std::erase_if(ending,
+                [&](const auto& one) { return one.until <= in.now || one.until >= in.now + kAcceptanceWarning; });
+  if (ending.empty()) return ending;  // classifying all bindings is slow
+  AccessFindings findings;
+  for (const auto& [check, its] : AcceptableFindings(in.region))
+    findings.insert(findings.end(), its.begin(), its.end());
+  std::erase_if(ending, [&](const api::AcceptedFinding& exception) {
+    return std::ranges::none_of(findings, [&](const AccessFinding& one) { return Accepts(exception, one, in.region); });
+  });
+  return ending;
 }
 
 struct Program {
@@ -202,8 +210,7 @@ Verdict NothingExpires(const Context& in) {
                                 "Une vulnérabilité acceptée de la Release {} expire à {}.", one->release,
                                 FormatTime(*expires)));
   std::vector<TenantFinding> of_tenants;
-  for (const api::AcceptedFinding& one : in.region.spec.accepted) {
-    if (one.until <= in.now || one.until >= in.now + kAcceptanceWarning || !IsNeeded(one, in.region)) continue;
+  for (const api::AcceptedFinding& one : EndingAcceptances(in)) {
     const std::string ns = one.binding.contains('/') ? one.binding.substr(0, one.binding.find('/')) : "";
     if (!in.Counts(ns)) continue;
     expiring.push_back(

@@ -112,8 +112,9 @@ CommandResult Report(const ReportArguments& arguments, const ReportDeps& deps) {
   if (prints_json && !history->error.empty()) return Unusable("cannot read the history: " + history->error);
   const ReportSettings settings{language, deps.rules(language), deps.tool_version, deps.now,
                                 deps.history ? &*history : nullptr};
-  const std::string page =
-      arguments.ns.empty() ? ReportHtml(*facts, settings) : TenantReportHtml(arguments.ns, *facts, settings);
+  std::string page;
+  if (collects || !arguments.file.empty())
+    page = arguments.ns.empty() ? ReportHtml(*facts, settings) : TenantReportHtml(arguments.ns, *facts, settings);
   const bool writes_file = !arguments.file.empty() && arguments.file != "-";
   if (const Status written = writes_file ? deps.write(arguments.file, page) : Status(); !written)
     return Unusable(written.error().message);

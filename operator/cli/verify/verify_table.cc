@@ -118,9 +118,11 @@ class VerdictPrinter {
   void AddAnswer() {
     std::map<Finding, std::size_t> counts;
     for (const EvidenceProblem& problem : verdict_.problems) ++counts[problem.finding];
+    const std::string signed_documents =
+        verdict_.documents.empty() ? "your key signed the index, which covers the history"
+                                   : fmt::format("your keys signed every document ({})", verdict_.documents.size());
     text_ += fmt::format("{}: {}\n", LedgerAnswerText(verdict_.answer),
-                         counts.empty() ? fmt::format("your keys signed every document ({})", verdict_.documents.size())
-                                        : FindingCounts(counts));
+                         counts.empty() ? signed_documents : FindingCounts(counts));
     for (const std::string& warning : verdict_.warnings)
       text_ += "warning: " + TerminalText(warning, kMaxProblemBytes) + "\n";
   }

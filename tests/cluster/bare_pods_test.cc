@@ -203,27 +203,45 @@ TEST_P(DaemonSetTest, IsUpdatedToItsEnd) {
   EXPECT_TRUE(rolled_out());
 }
 
-// They ran there before the region governed their namespace.
-TEST_F(BarePodsTest, AbroadAlreadyAreMovedOnceTheRegionEnforces) {
-  Declare("Warn", {{"hosting", {{"onLoss", {{"gracePeriod", "1s"}, {"deadline", "5m"}}}}}});
-  ASSERT_TRUE(AwaitRegion("Ready", "True").is_object());
-  const std::string late = ns_ + "-late";
-  ASSERT_TRUE(cluster().Create(MakeNamespace(late)));
-  Json pod = Pod();
-  pod["metadata"] = {{"name", "abroad"}, {"namespace", late}};
-  pod["spec"].erase("nodeSelector");
-  pod["spec"]["nodeName"] = NodeName("foreign");
-  ASSERT_TRUE(AwaitServer([&] { return cluster().Create(pod).has_value(); })) << "its service account is not there";
-  ASSERT_TRUE(cluster().MergePatch(api::kNamespaces, {"", late},
-                                   {{"metadata", {{"labels", {{"rempart.dev/region", region_}}}}}}));
-  const Json told = AwaitRegion("PodsOutside", "True");
-  ASSERT_TRUE(told.is_object());
-  EXPECT_THAT(ConditionOf(told, "PodsOutside")["message"].get<std::string>(),
-              StartsWith("1 pod of its namespaces runs on nodes outside it"));
-  ASSERT_TRUE(cluster().MergePatch(api::kRegions, {"", region_}, {{"spec", {{"enforcement", "Enforce"}}}}));
-  EXPECT_TRUE(cluster().Await(api::kPods, {late, "abroad"}, [](const Json& now) { return now.is_null(); }));
+// The pod ran there before the region governed its namespace.
+class PodAbroadTest : public BarePodsTest {
+ protected:
+  void EnforceWith(const std::string& grace_period) {
+    Declare("Warn", {{"hosting", {{"onLoss", {{"gracePeriod", grace_period}, {"deadline", "2h"}}}}}});
+    ASSERT_TRUE(AwaitRegion("Ready", "True").is_object());
+    ASSERT_TRUE(cluster().Create(MakeNamespace(Late())));
+    Json pod = Pod();
+    pod["metadata"] = {{"name", "abroad"}, {"namespace", Late()}};
+    pod["spec"].erase("nodeSelector");
+    pod["spec"]["nodeName"] = NodeName("foreign");
+    ASSERT_TRUE(AwaitServer([&] { return cluster().Create(pod).has_value(); })) << "its service account is not there";
+    ASSERT_TRUE(cluster().MergePatch(api::kNamespaces, {"", Late()},
+                                     {{"metadata", {{"labels", {{"rempart.dev/region", region_}}}}}}));
+    const Json told = AwaitRegion("PodsOutside", "True");
+    ASSERT_TRUE(told.is_object());
+    EXPECT_THAT(ConditionOf(told, "PodsOutside")["message"].get<std::string>(),
+                StartsWith("1 pod of its namespaces runs on nodes outside it"));
+    ASSERT_TRUE(cluster().MergePatch(api::kRegions, {"", region_}, {{"spec", {{"enforcement", "Enforce"}}}}));
+  }
+  std::string Late() const { return ns_ + "-late"; }
+  void TearDown() override {
+    (void)cluster().Delete(api::kNamespaces, {"", Late()});
+    BarePodsTest::TearDown();
+  }
+};
+
+TEST_F(PodAbroadTest, IsMovedOnceTheRegionEnforces) {
+  ASSERT_NO_FATAL_FAILURE(EnforceWith("1s"));
+  EXPECT_TRUE(cluster().Await(api::kPods, {Late(), "abroad"}, [](const Json& now) { return now.is_null(); }));
   EXPECT_TRUE(AwaitRegion("Ready", "True").is_object());
-  (void)cluster().Delete(api::kNamespaces, {"", late});
+}
+
+TEST_F(PodAbroadTest, StopsCountingWhenItIsDeletedDuringItsGracePeriod) {
+  ASSERT_NO_FATAL_FAILURE(EnforceWith("1h"));
+  ASSERT_TRUE(AwaitRegion("Ready", "False", "PodsOutside").is_object());
+  ASSERT_TRUE(cluster().Delete(api::kPods, {Late(), "abroad"}));
+  EXPECT_TRUE(cluster().Await(api::kRegions, {"", region_},
+                              [](const Json& region) { return !HasCondition(region, "PodsOutside", "True"); }));
 }
 
 // What comes in by a node abroad has been abroad.

@@ -25,6 +25,8 @@ constexpr Duration kRemembered = std::chrono::hours(1);
 // where they do not, or on another region's node, of which there may be many.
 constexpr Duration kOpenLook = std::chrono::minutes(1);
 constexpr Duration kSettledLook = std::chrono::minutes(5);
+// While pods wait for their eviction. They violate placement, and no watch reports that one was deleted.
+constexpr Duration kViolationLook = std::chrono::seconds(10);
 constexpr Duration kSlowRetry =
     std::chrono::seconds(60);  // what the runner takes for an error that only a change helps
 
@@ -185,13 +187,13 @@ std::optional<Duration> NodeReconciler::MoveBarePods(const NodeObservation& obse
     next_look_.erase(name);
     return std::nullopt;
   }
-  std::optional<Duration> wait;
+  Duration wait{};
   {
     std::scoped_lock lock(mutex_);
-    if (const auto known = next_look_.find(name); known != next_look_.end()) wait = known->second - clock_.Mono();
+    const MonoTime begun = clock_.Mono();
+    wait = next_look_.try_emplace(name, begun).first->second - begun;
   }
-  if (!is_lost && wait.value_or(Duration::zero()) > Duration::zero())
-    return loss ? std::min(*wait, loss->due - now) : *wait;
+  if (!is_lost && wait > Duration::zero()) return loss ? std::min(wait, loss->due - now) : wait;
 
   const auto pods = bare_pods_->On(name, claim, context.stop());
   if (!pods) {
@@ -205,6 +207,7 @@ std::optional<Duration> NodeReconciler::MoveBarePods(const NodeObservation& obse
     return !is_other(region) || region->rules.enforcement == api::RegionRules::Enforcement::kEnforce;
   });
   Duration next = pods->empty() && (enforced || claim) ? kSettledLook : kOpenLook;
+  if (enforced && !pods->empty()) next = kViolationLook;
   if (now < located) next = std::min(next, located - now);
   if (loss && !is_lost) next = std::min(next, loss->due - now);
   if (const WallTime end = is_lost ? Plus(loss->due, kLateBinding) : now; now < end) next = std::min(next, end - now);
@@ -219,7 +222,8 @@ std::optional<Duration> NodeReconciler::MoveBarePods(const NodeObservation& obse
     next = std::min(next, done && done->requeue_after ? std::min(*done->requeue_after, kRetry) : kRetry);
   }
   std::scoped_lock lock(mutex_);
-  next_look_[name] = clock_.Mono() + next;
+  // If LookForBarePods has removed the entry meanwhile, this list is outdated.
+  if (const auto known = next_look_.find(name); known != next_look_.end()) known->second = clock_.Mono() + next;
   return next;
 }
 

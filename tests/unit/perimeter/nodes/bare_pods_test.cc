@@ -154,7 +154,7 @@ TEST_F(BarePodsTest, OfALossAreMovedWhenItsGraceIsOver) {
   region.grace_period = 2min;
   EXPECT_THAT(Evicted(), IsEmpty());
   ASSERT_TRUE(outcome);
-  EXPECT_EQ(outcome->requeue_after, 1min);
+  EXPECT_EQ(outcome->requeue_after, 10s);
   EXPECT_EQ(bare_pods.CountOf("france").at("acme"), 2U) << "the region says so meanwhile";
   clock.Advance(1min);
   EXPECT_THAT(Evicted(), SizeIs(2));
@@ -183,7 +183,7 @@ TEST_F(BarePodsTest, AbroadAlreadyHaveTheirGraceFromWhenTheyAreFound) {
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
   reconciler.LookForBarePods();
   EXPECT_THAT(look(), ElementsAre("GET /api/v1/pods"));
-  EXPECT_EQ(outcome->requeue_after, 30s);
+  EXPECT_EQ(outcome->requeue_after, 10s);
   clock.Advance(30s);
   EXPECT_THAT(look(), Contains("POST /api/v1/namespaces/acme/pods/bare/eviction"));
   clock.Advance(5min);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "operator/api/support_access.h"
@@ -45,6 +46,37 @@ std::string CountSubjects(const std::vector<ClassifiedAccess>& all) {
   return Examples(counts, counts.size());
 }
 
+// Names each kind of finding, so that one tenant's small one does not hide one that reaches all tenants.
+std::optional<Verdict> FindAccessBetweenTenants(const Context& in, const std::vector<ClassifiedAccess>& classified) {
+  std::set<const access::RbacSubject*> named;
+  const auto not_named_yet = [&](AccessFindings findings) {
+    findings = in.Unaccepted(kIsolation, std::move(findings));
+    std::erase_if(findings, [&](const AccessFinding& one) { return !named.insert(one.subject).second; });
+    return findings;
+  };
+  std::vector<std::string> sentences;
+  const AccessFindings open = not_named_yet(OpenAccess(in.region));
+  if (!open.empty())
+    sentences.push_back(in.Say("RBAC gives tenants access to other tenants' data: {}.",
+                               "RBAC donne à des locataires l'accès aux données des autres : {}.",
+                               Examples(TextsOf(open))));
+  // Any pod of a namespace can run as any of its accounts.
+  if (const auto wide = not_named_yet(TenantControllerAccess(in.region, false)); !wide.empty())
+    sentences.push_back(
+        in.Say("A tenant's service account can access other tenants' data. For a controller that serves them all, "
+               "label its binding {}=true: {}.",
+               "Un compte de service d'un locataire peut accéder aux données des autres. Pour un contrôleur commun à "
+               "tous, étiquetez sa liaison {}=true : {}.",
+               access::kSharedControllerLabel, Examples(TextsOf(wide))));
+  if (const auto people = not_named_yet(KeepNewOrReviewed(in, FindingsOfClass(classified, AccessClass::kTenant)));
+      !people.empty())
+    sentences.push_back(in.Say("A tenant's people can access other tenants' data: {}.",
+                               "Des personnes d'un locataire peuvent accéder aux données des autres : {}.",
+                               Examples(TextsOf(people))));
+  if (sentences.empty()) return std::nullopt;
+  return Verdict::Violated(fmt::format("{}", fmt::join(sentences, " "))).Found(in.OfTenants(open));
+}
+
 }  // namespace
 
 std::map<std::string, AccessFindings> AcceptableFindings(const RegionView& region) {
@@ -76,26 +108,8 @@ Verdict AccessReviewed(const Context& in) {
 
 Verdict TenantIsolation(const Context& in) {
   constexpr std::string_view kClause = "9.7.a";
-  if (const auto open = in.Unaccepted(kIsolation, OpenAccess(in.region)); !open.empty())
-    return Verdict::Violated(in.Say("RBAC gives tenants access to other tenants' data: {}.",
-                                    "RBAC donne à des locataires l'accès aux données des autres : {}.",
-                                    Examples(TextsOf(open))))
-        .Found(in.OfTenants(open));
-  // Any pod of a namespace can run as any of its accounts.
-  if (const auto wide = in.Unaccepted(kIsolation, TenantControllerAccess(in.region, false)); !wide.empty())
-    return Verdict::Violated(
-        in.Say("A tenant's service account can access other tenants' data. For a controller that serves them all, "
-               "label its binding {}=true: {}.",
-               "Un compte de service d'un locataire peut accéder aux données des autres. Pour un contrôleur commun à "
-               "tous, étiquetez sa liaison {}=true : {}.",
-               access::kSharedControllerLabel, Examples(TextsOf(wide))));
   const std::vector<ClassifiedAccess> classified = ClassifyAccess(in.region);
-  if (const auto people =
-          KeepNewOrReviewed(in, in.Unaccepted(kIsolation, FindingsOfClass(classified, AccessClass::kTenant)));
-      !people.empty())
-    return Verdict::Violated(in.Say("A tenant's people can access other tenants' data: {}.",
-                                    "Des personnes d'un locataire peuvent accéder aux données des autres : {}.",
-                                    Examples(TextsOf(people))));
+  if (auto violated = FindAccessBetweenTenants(in, classified)) return *std::move(violated);
   if (const Required rbac = in.RequireRbac(); !rbac) return rbac.error();
   const std::string_view level = api::LevelOf(in.rules.pod_security);
   if (level.empty())

@@ -271,6 +271,7 @@ void CompareHistoryHeads(FolderVerdict& verdict, const AuditorPolicy& policy) {
   const bool is_uncollected = !verdict.history && verdict.index &&
                               std::ranges::any_of(verdict.index->not_collected,
                                                   [](const std::string& one) { return one.starts_with("history: "); });
+  const bool is_broken = std::ranges::count(verdict.problems, kHistoryFolder, &EvidenceProblem::file) > 0;
   for (const auto& [head, source] : heads) {
     const auto entry = history.entries.find(keys::ParseLedgerHead(head).value_or(keys::LedgerHead()).number);
     if (entry != history.entries.end() && entry->second == head)
@@ -282,6 +283,7 @@ void CompareHistoryHeads(FolderVerdict& verdict, const AuditorPolicy& policy) {
                        head, source)});
   }
   if (!verdict.index_signers.empty() && !history.entries.empty()) history.confirmed = history.entries.rbegin()->first;
+  if (is_broken) history.confirmed = 0;  // a head covers earlier entries only through a whole chain
 }
 
 // Documents without keys were not checked. Keys without documents mean that the auditor expects more than there is.

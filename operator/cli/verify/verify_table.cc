@@ -108,10 +108,9 @@ class VerdictPrinter {
   void AddHistory() {
     const auto& history = verdict_.history;
     if (!history || !history->first || !history->last) return;
-    text_ +=
-        fmt::format("\nhistory: entries from {} to {}; {}\n", FormatTime(*history->first), FormatTime(*history->last),
-                    history->confirmed == 0 ? "no signature covers them"
-                                            : fmt::format("confirmed up to entry {}", history->confirmed));
+    text_ += fmt::format(
+        "\nhistory: entries from {} to {}; {}\n", FormatTime(*history->first), FormatTime(*history->last),
+        history->confirmed == 0 ? "none is confirmed" : fmt::format("confirmed up to entry {}", history->confirmed));
     text_ += fmt::format("At the next audit, add: --history-head {}\n", history->head);
   }
 

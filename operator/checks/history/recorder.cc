@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <utility>
 
 #include "src/base/json_members.h"
@@ -17,6 +18,19 @@ constexpr std::size_t kItemsInAnEntry = 100;
 // 15 spans for a result, however it flaps.
 constexpr int kExactSpans = 4, kMaxDoublings = 10;
 constexpr Duration kFirstWindow = std::chrono::minutes(2);
+
+// Counts and times change while the cause stays the same.
+bool NamesTheSame(std::string_view first, std::string_view second) {
+  const auto without_digits = std::views::filter([](char c) { return c < '0' || c > '9'; });
+  return std::ranges::equal(first | without_digits, second | without_digits);
+}
+
+// A violation with another cause gets its own span, within the spans of its day.
+bool HasNewCause(const Span& span, const SpanNote& note, const Chain& chain, WallTime now) {
+  return span.key.kind == kCheckSpan && span.key.value == "Violated" &&
+         !NamesTheSame(span.note.message, note.message) &&
+         chain.StartsOnTheDayOf(span.key, now) <= kExactSpans + kMaxDoublings;
+}
 
 }  // namespace
 
@@ -55,9 +69,10 @@ std::vector<std::string> Recorder::Record(const Observation& observation, std::s
     const auto& [key, span] = *at;
     const auto current = observation.spans.find(key);
     const bool is_true = current != observation.spans.end();
-    if (is_true && span.window == Duration::zero()) continue;
+    const bool has_new_cause = is_true && HasNewCause(span, current->second, chain_, now);
+    if (is_true && !has_new_cause && span.window == Duration::zero()) continue;
     Json item = KeyJson(key);
-    if (!Ends(span, is_true, now, item) && !observation.spans.empty()) continue;
+    if (!Ends(span, is_true && !has_new_cause, now, item) && !has_new_cause && !observation.spans.empty()) continue;
     if (observation.spans.empty() || (key.kind == kNamespaceSpan && !exists(key.ns))) item["deleted"] = true;
     state_.repeats.erase(key);
     items.emplace_back("end", std::move(item));

@@ -21,11 +21,18 @@ constexpr std::size_t kFullSegmentBytes = 64 * 1024;
 constexpr std::size_t kMaxStoredBytes = 512 * 1024 * 1024;  // compressed; etcd's default quota is 2 GiB
 constexpr char kSegmentKey[] = "entries.jsonl.zst";
 
-Json HistoryConfigMap(const std::string& name) {
-  return {
-      {"apiVersion", "v1"},
-      {"kind", "ConfigMap"},
-      {"metadata", {{"name", name}, {"labels", {{api::kManagedByLabel, "rempart"}, {"rempart.dev/history", "true"}}}}}};
+Json HistoryConfigMap(const std::string& name, Json labels) {
+  labels.update({{api::kManagedByLabel, "rempart"}, {"rempart.dev/history", "true"}});
+  return {{"apiVersion", "v1"}, {"kind", "ConfigMap"}, {"metadata", {{"name", name}, {"labels", std::move(labels)}}}};
+}
+
+void ReadHeadMetadata(kube::View metadata, StoredHead& head) {
+  head.resource_version = metadata["resourceVersion"].Str();
+  for (const auto& [field, texts] : {std::pair("labels", &head.labels), {"annotations", &head.annotations}}) {
+    texts->clear();
+    metadata[field].ForEachMember(
+        [to = texts](std::string_view key, kube::View value) { to->emplace(key, value.Str()); });
+  }
 }
 
 std::string HeadOfLine(std::string_view line) {
@@ -35,7 +42,8 @@ std::string HeadOfLine(std::string_view line) {
 
 Status WriteHead(kube::Api& api, const std::string& ns, StoredHead& head, const HeadState& state,
                  const std::stop_token& stop) {
-  Json object = HistoryConfigMap(api::kHistoryConfigMap);
+  Json object = HistoryConfigMap(api::kHistoryConfigMap, head.labels);
+  object["metadata"]["annotations"] = head.annotations;
   head.state = state.Encode();
   object["data"] = {{"head", state.head}, {"state.json", head.state}, {"entries.jsonl", head.entries}};
   if (!head.resource_version.empty()) object["metadata"]["resourceVersion"] = head.resource_version;
@@ -44,18 +52,20 @@ Status WriteHead(kube::Api& api, const std::string& ns, StoredHead& head, const 
                          : api.Replace(api::kConfigMaps, {ns, api::kHistoryConfigMap}, CompactJson(object), stop);
   const auto written = reply ? kube::ParseOnThread(reply->body) : Fail(reply.error());
   if (!written) return Fail(written.error());
-  head.resource_version = (*written)["metadata"]["resourceVersion"].Str();
+  ReadHeadMetadata((*written)["metadata"], head);
   return {};
 }
 
 // The name sorts by the first entry's number. It has a digest, so one that exists already has the same content.
-Status WriteSegment(kube::Api& api, const std::string& ns, const std::string& entries, const std::stop_token& stop) {
+Status WriteSegment(kube::Api& api, const std::string& ns, const StoredHead& head, const std::stop_token& stop) {
+  const std::string& entries = head.entries;
   const auto compressed = zstd::Compress(entries);
   if (!compressed) return Fail(compressed.error());
   const std::string_view first = std::string_view(entries).substr(0, entries.find('\n'));
-  Json object = HistoryConfigMap(fmt::format(
-      "{}-{:010}-{:.8}", api::kHistoryConfigMap,
-      std::max<std::int64_t>(kube::ParseOnThread(first).value_or(kube::View())["number"].Int(), 0), DigestOf(entries)));
+  const auto number = std::max<std::int64_t>(kube::ParseOnThread(first).value_or(kube::View())["number"].Int(), 0);
+  Json object =
+      HistoryConfigMap(fmt::format("{}-{:010}-{:.8}", api::kHistoryConfigMap, number, DigestOf(entries)), head.labels);
+  object["metadata"]["labels"].erase("app.kubernetes.io/instance");  // Argo CD prunes by it
   object.update({{"immutable", true}, {"binaryData", {{kSegmentKey, crypto::EncodeBase64(*compressed)}}}});
   const auto reply = api.Create(api::kConfigMaps, ns, CompactJson(object), stop);
   return reply || reply.error().kind == ErrorKind::kConflict ? Status() : Fail(reply.error());
@@ -70,9 +80,11 @@ Result<StoredHead> ReadStore(kube::Api& api, const std::string& ns, Chain& chain
   std::size_t bytes = 0;
   const auto keep = [&, prefix = std::string(api::kHistoryConfigMap) + "-"](kube::View object) {
     const std::string_view name = object["metadata"]["name"].Str(), encoded = object["binaryData"][kSegmentKey].Str();
-    if (name == api::kHistoryConfigMap)
-      head = {std::string(object["metadata"]["resourceVersion"].Str()),
-              std::string(object["data"]["entries.jsonl"].Str()), std::string(object["data"]["state.json"].Str())};
+    if (name == api::kHistoryConfigMap) {
+      ReadHeadMetadata(object["metadata"], head);
+      head.entries = object["data"]["entries.jsonl"].Str();
+      head.state = object["data"]["state.json"].Str();
+    }
     if (!name.starts_with(prefix) || encoded.empty()) return;
     bytes += encoded.size();
     if (bytes <= kMaxStoredBytes) segments.emplace(name, encoded);
@@ -118,7 +130,7 @@ Status AppendToStore(kube::Api& api, const std::string& ns, StoredHead& head, co
   do {
     // Only entries that are stored already become a segment, so no other writer can have continued them differently.
     if (head.entries.size() >= kFullSegmentBytes) {
-      if (Status written = WriteSegment(api, ns, head.entries, stop); !written) return written;
+      if (Status written = WriteSegment(api, ns, head, stop); !written) return written;
       head.entries.clear();
     }
     while (next != lines.end() && head.entries.size() < kFullSegmentBytes) head.entries += *next++;

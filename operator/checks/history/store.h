@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -19,6 +20,8 @@ struct StoredHead {
   std::string resource_version;  // "" if the ConfigMap does not exist
   std::string entries{};         // that are in no full segment
   std::string state{};           // see HeadState
+  // Kept in each write, because a cluster's own admission policy may require some.
+  std::map<std::string, std::string> labels{}, annotations{};
 };
 
 // Adds all entries to `chain`, and calls `each` with the lines of each segment, oldest first. Damage is a problem of

@@ -65,9 +65,16 @@ std::vector<Period> Flatten(const std::vector<Layer>& layers, WallTime since, Wa
   return periods;
 }
 
+std::string JoinSentences(const std::string& first, const std::string& second) {
+  if (first.empty() || second.empty()) return first + second;
+  return first + (first.ends_with('.') ? " " : ". ") + second;
+}
+
 class TimelineBuilder {
  public:
   TimelineBuilder(const Record& record, const Query& query) : query_(query), timeline_{query.since, query.until} {
+    for (const Span& span : record.spans)
+      if (span.key.kind == kNamespaceSpan && span.key.region == query.region) tenants_.insert(span.key.ns);
     for (const Span& span : record.spans)
       if (Concerns(span)) spans_.push_back(&span);
     std::ranges::stable_sort(spans_, {}, &Span::start);
@@ -97,7 +104,10 @@ class TimelineBuilder {
     const SpanKey& key = span.key;
     if (key.region != query_.region && !key.region.empty()) return false;
     if (!OfTenant() || key.ns == query_.tenant) return true;
-    return (key.ns.empty() && key.kind != kExceptionSpan) || key.ns == checks::TenantFinding::kSomeNamespace;
+    // An accepted binding that is no tenant's, such as one in kube-system, reaches every tenant. A waived rule does
+    // not.
+    if (key.kind == kExceptionSpan) return !tenants_.contains(key.ns) && !key.value.starts_with("RP-");
+    return key.ns.empty() || key.ns == checks::TenantFinding::kSomeNamespace;
   }
 
   // The operator does not run the control plane's checks. Availability is not a promise to one tenant.
@@ -123,6 +133,9 @@ class TimelineBuilder {
       AddEvent(Event::Kind::kUnobserved, span);
     } else if (kind == kRegionSpan || kind == kNamespaceSpan) {
       presence_[{kind, span.key.ns}].push_back(&span);
+    } else if (kind == kExceptionSpan && OfTenant() && span.key.ns != query_.tenant) {
+      // Its name and its binding can name another tenant.
+      AddEvent(Event::Kind::kException, {.key = {"", kind}, .start = span.start, .end = span.end});
     } else if (kind == kPauseSpan || kind == kExceptionSpan) {
       AddEvent(kind == kPauseSpan ? Event::Kind::kPause : Event::Kind::kException, span);
     } else if (kind == kModeSpan && span.key.value != "Enforce") {
@@ -168,10 +181,8 @@ class TimelineBuilder {
     if (of_check && std::ranges::count(event.checks, key.name) == 0) event.checks.push_back(key.name);
     if (span.count > event.count) std::tie(event.count, event.active) = std::tie(span.count, span.active);
     if ((OfTenant() && key.ns != query_.tenant) || event.message.contains(span.note.message)) return;
-    const bool comes_first = span.note.cause.empty() || event.message.empty();
-    const std::string separator = event.message.empty() ? "" : " ";
-    event.message =
-        comes_first ? span.note.message + separator + event.message : event.message + separator + span.note.message;
+    event.message = span.note.cause.empty() ? JoinSentences(span.note.message, event.message)
+                                            : JoinSentences(event.message, span.note.message);
   }
 
   // Times when the region did not exist, or did not govern a namespace that it had governed before.
@@ -205,6 +216,7 @@ class TimelineBuilder {
 
   const Query& query_;
   Timeline timeline_;
+  std::set<std::string> tenants_;  // the namespaces that the region has ever governed
   std::vector<const Span*> spans_;
   std::map<std::string, std::vector<Layer>> layers_;  // by check
   std::vector<Layer> everywhere_;                     // layers of all checks

@@ -107,6 +107,11 @@ std::string CauseOf(const Event& event, api::Language language) {
     case Event::Kind::kPause:
       return api::Say(language, "Planned until {}. {}", "Prévue jusqu'au {}. {}", event.value, event.message);
     case Event::Kind::kException:
+      if (event.name.empty())
+        return api::Say(
+            language, "An admin accepted an RBAC binding that can reach every namespace. The region's report names it.",
+            "Un administrateur a accepté une liaison RBAC qui peut atteindre tous les espaces de noms. Le "
+            "rapport de la région la nomme.");
       return fmt::format("{} ({}): {}", event.name, event.value, event.message);
     case Event::Kind::kNamespaceLeft:
       return api::Say(language, "The region no longer selects the namespace, or exempts it.",

@@ -8,6 +8,19 @@
 #include "operator/cli/status/status.h"
 
 namespace rempart::cli {
+namespace {
+
+// Without the checks' messages, which can name other tenants.
+nlohmann::ordered_json LastResultsJson(const history::Timeline& timeline) {
+  auto results = nlohmann::ordered_json::array();
+  for (const auto& [id, periods] : timeline.checks)
+    if (!periods.empty())
+      results.push_back(
+          {{"check", id}, {"result", NameOf(periods.back().state)}, {"since", FormatTime(periods.back().start)}});
+  return results;
+}
+
+}  // namespace
 
 std::string ReportJson(const std::string& ns, const checks::Facts& facts, const ReportHistory& history,
                        const ReportSettings& settings) {
@@ -26,7 +39,9 @@ std::string ReportJson(const std::string& ns, const checks::Facts& facts, const 
           TimelineJson(history::TimelineOf(history.record, {name, history.since, history.until}), settings.language);
   } else {
     for (const auto& [name, timeline] : TenantTimelines(facts, history))
-      regions[name] = {{"name", name}, {"history", TimelineJson(timeline, settings.language)}};
+      regions[name] = {{"name", name},
+                       {"checks", LastResultsJson(timeline)},
+                       {"history", TimelineJson(timeline, settings.language)}};
   }
   OrderedJson report = {{"version", 1},
                         {"at", FormatTime(settings.now)},

@@ -154,6 +154,9 @@ def test_one_review_and_one_exception_explain_a_managed_cluster(plain: Cluster, 
     for check in ("tenant-isolation", "support-consent"):
         wait_for_last(plain, check, HOLDS)
     assert "only a public key" in events_of(plain, "Exception")[0]["cause"]
+    (of_tenant,) = json.loads(plain.rempart("report", "-n", "globex", "-o", "json").stdout)["regions"]
+    assert {one["check"]: one["result"] for one in of_tenant["checks"]}["tenant-isolation"] == HOLDS
+    assert "can reach every namespace" in str(of_tenant) and "public" not in str(of_tenant)
     assert "group:system:authenticated in kube-system/public-key" in plain.rempart("exception", "list", "france").stdout
     with pytest.raises(ApiError, match="give rule and namespace"):
         set_spec(plain, exceptions=[{"name": "half", "rule": "RP-301", "reason": "x", "until": "2200-01-01T00:00:00Z"}])
@@ -210,3 +213,7 @@ def test_verify_finds_a_rewritten_history_by_the_head_that_the_ledger_signed(sit
         assert problems(forged) in (["Changed"], ["Missing"])
         assert problems(forged, "--history-head", head) in (["Changed"], ["Missing"])
         assert verify(forged)["answer"] == "not proven"
+    first = sorted((work / "evidence").glob("history/*.jsonl"))[0]
+    lines = first.read_text().splitlines(keepends=True)
+    first.write_text("".join([lines[0], *lines[2:]]))
+    assert verify(work / "evidence")["history"]["confirmed"] == 0

@@ -107,6 +107,90 @@ TEST_F(History, ATenantGetsNoMessageOfTheRegionAndNoVerdictOnAnUnattributedFindi
   for (const Event& one : Report("globex").events) EXPECT_EQ(one.message, "");
 }
 
+TEST_F(History, ATenantSeesThatAWideBindingWasAcceptedButNotWhose) {
+  RunFor(10min);
+  for (const auto& [name, binding] : {std::pair("a", "acme-ci"), {"b", "kube-system/ks"}, {"c", "acme/own"}}) {
+    region()["spec"]["exceptions"].push_back({{"name", name},
+                                              {"checks", {"tenant-isolation"}},
+                                              {"binding", binding},
+                                              {"subject", "group:acme"},
+                                              {"reason", "for acme"},
+                                              {"until", FormatTime(begin_ + 1h)}});
+    RunFor(10min);
+  }
+  EXPECT_THAT(Events("globex"), ElementsAre("Exception  10-", "Exception  20-"));
+  for (const Event& one : Report("globex").events) EXPECT_EQ(one.value + one.message, "");
+  EXPECT_THAT(Events("acme"), ElementsAre("Exception  10-", "Exception  20-", "Exception acmec 30-"));
+}
+
+TEST_F(History, EachCauseOfAViolationGetsARowWithinTheDaysLimit) {
+  const auto violate_through = [&](const std::string& binding, Duration length) {
+    const auto sound = std::exchange(
+        facts.rbac,
+        checks::sound_cluster::Rbac({{"", binding, "ClusterRole", "secrets", {{"ServiceAccount", "acme", "ci"}}}}));
+    RunFor(length);
+    facts.rbac = sound;
+  };
+  RunFor(10min);
+  violate_through("first", 10min);
+  violate_through("second", 10min);
+  RunFor(10min);
+  EXPECT_THAT(Events(), ElementsAre("Violation  10-20", "Violation  20-30"));
+  // From the fifth on, a repeat within minutes is merged if its cause is the same.
+  for (const char* binding : {"a", "a", "a", "a", "other"}) {
+    violate_through(binding, 30s);
+    RunFor(30s);
+  }
+  RunFor(10min);
+  const std::vector<Event> events = Report().events;
+  EXPECT_THAT(events.at(0).message, HasSubstr("ClusterRoleBinding other"));
+  EXPECT_EQ(events.at(0).count, 1);
+  EXPECT_EQ(events.at(1).count, 2);
+  for (int i = 0; i < 100; ++i) violate_through(i % 2 == 0 ? "even" : "odd", 30s);
+  EXPECT_EQ(Events().size(), 15U);
+  EXPECT_EQ(States("tenant-isolation").back(), "Violated");
+}
+
+TEST_F(History, ATenantsOwnOpenBindingHidesNoneThatReachesAllTenants) {
+  RunFor(5min);
+  facts.rbac =
+      checks::sound_cluster::Rbac({{"acme", "share", "ClusterRole", "secrets", {{"Group", "", "system:authenticated"}}},
+                                   {"", "ci", "ClusterRole", "secrets", {{"ServiceAccount", "acme", "ci"}}}});
+  RunFor(5min);
+  EXPECT_EQ(States("tenant-isolation", "globex").back(), "Violated");
+  const checks::RegionView view = checks::ViewRegion(region(), facts);
+  const checks::Verdicts verdicts = checks::Evaluate({view, api::Language::kEnglish, clock.Now()});
+  const auto isolation = std::ranges::find(verdicts, "tenant-isolation", [](const auto& one) { return one.check->id; });
+  EXPECT_THAT(isolation->verdict.message(),
+              ::testing::AllOf(HasSubstr("acme/share"), HasSubstr("ClusterRoleBinding ci")));
+}
+
+TEST_F(History, AnotherCountIsTheSameViolation) {
+  for (const std::int64_t pods : {12, 2, 1}) {
+    facts.pods_outside = {{"acme", pods}};
+    RunFor(10min);
+  }
+  EXPECT_THAT(Events(), ElementsAre("Violation acme 0-"));
+}
+
+TEST_F(History, KeepsTheLabelsAndAnnotationsThatAnAdminSet) {
+  server.objects["rempart-history"]["metadata"] = {
+      {"name", "rempart-history"},
+      {"resourceVersion", "0"},
+      {"labels", {{"cost-center", "1"}, {"app.kubernetes.io/instance", "platform"}}},
+      {"annotations", {{"owner", "platform"}}}};
+  for (int i = 0; i < 1500; ++i) checks::sound_cluster::AddTenant(facts, fmt::format("tenant-{}", i), {});
+  RunFor(5min);
+  EXPECT_THAT(Read().problems, IsEmpty());
+  EXPECT_EQ(server.objects.at("rempart-history")["metadata"]["annotations"]["owner"], "platform");
+  ASSERT_GT(server.objects.size(), 1U);
+  for (const auto& [name, object] : server.objects) {
+    const Json& labels = object["metadata"]["labels"];
+    EXPECT_EQ(labels.value("cost-center", ""), "1") << name;
+    EXPECT_EQ(labels.contains("app.kubernetes.io/instance"), name == "rempart-history") << name;
+  }
+}
+
 TEST_F(History, ListsPausesExceptionsAndWhatLeftOrWasSwitchedOff) {
   RunFor(10min);
   region()["spec"]["pause"] = {

@@ -19,8 +19,11 @@ HistoryController::HistoryController(const cache::Services& services, perimeter:
 }
 
 void HistoryController::Add(history::Observation observation) {
+  // The region's status is written next. A write beside it needs a second connection, which has expired at rest, and
+  // its TLS handshake costs more than all the rest of the history.
+  constexpr Duration kAfterTheStatus = std::chrono::milliseconds(250);
   writer_.Add(std::move(observation));
-  Enqueue();
+  enqueue_.After(kAfterTheStatus, {"", "history"});
 }
 
 Result<kube::Outcome> HistoryController::Reconcile(kube::ReconcileContext& context) {

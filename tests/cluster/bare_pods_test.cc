@@ -206,8 +206,8 @@ TEST_P(DaemonSetTest, IsUpdatedToItsEnd) {
 // The pod ran there before the region governed its namespace.
 class PodAbroadTest : public BarePodsTest {
  protected:
-  void EnforceWith(const std::string& grace_period) {
-    Declare("Warn", {{"hosting", {{"onLoss", {{"gracePeriod", grace_period}, {"deadline", "2h"}}}}}});
+  void EnforceWith(const std::string& grace_period, const std::string& deadline) {
+    Declare("Warn", {{"hosting", {{"onLoss", {{"gracePeriod", grace_period}, {"deadline", deadline}}}}}});
     ASSERT_TRUE(AwaitRegion("Ready", "True").is_object());
     ASSERT_TRUE(cluster().Create(MakeNamespace(Late())));
     Json pod = Pod();
@@ -231,13 +231,13 @@ class PodAbroadTest : public BarePodsTest {
 };
 
 TEST_F(PodAbroadTest, IsMovedOnceTheRegionEnforces) {
-  ASSERT_NO_FATAL_FAILURE(EnforceWith("1s"));
+  ASSERT_NO_FATAL_FAILURE(EnforceWith("1s", "5m"));
   EXPECT_TRUE(cluster().Await(api::kPods, {Late(), "abroad"}, [](const Json& now) { return now.is_null(); }));
   EXPECT_TRUE(AwaitRegion("Ready", "True").is_object());
 }
 
 TEST_F(PodAbroadTest, StopsCountingWhenItIsDeletedDuringItsGracePeriod) {
-  ASSERT_NO_FATAL_FAILURE(EnforceWith("1h"));
+  ASSERT_NO_FATAL_FAILURE(EnforceWith("1h", "2h"));
   ASSERT_TRUE(AwaitRegion("Ready", "False", "PodsOutside").is_object());
   ASSERT_TRUE(cluster().Delete(api::kPods, {Late(), "abroad"}));
   EXPECT_TRUE(cluster().Await(api::kRegions, {"", region_},

@@ -184,7 +184,10 @@ TEST_F(BarePodsTest, AbroadAlreadyHaveTheirGraceFromWhenTheyAreFound) {
   reconciler.LookForBarePods();
   EXPECT_THAT(look(), ElementsAre("GET /api/v1/pods"));
   EXPECT_EQ(outcome->requeue_after, 10s);
-  clock.Advance(30s);
+  clock.Advance(25s);
+  EXPECT_THAT(look(), ElementsAre("GET /api/v1/pods"));
+  EXPECT_EQ(outcome->requeue_after, 5s) << "the end of the grace period";
+  clock.Advance(5s);
   EXPECT_THAT(look(), Contains("POST /api/v1/namespaces/acme/pods/bare/eviction"));
   clock.Advance(5min);
   EXPECT_THAT(look(), Contains("DELETE /api/v1/namespaces/acme/pods/bare"));

@@ -53,9 +53,10 @@ RegionVerdicts EvaluateRegions(const std::vector<Json>& regions, const checks::S
 }
 
 std::string SummarizeRegions(const std::vector<RegionStatus>& regions, const RegionVerdicts& verdicts,
-                             const Page& page) {
+                             const StatusDeps& deps) {
   std::string text;
-  for (const RegionStatus& region : regions) text += StatusSummary(region, verdicts.at(region.name), page) + "\n";
+  for (const RegionStatus& region : regions)
+    text += StatusSummary(region, verdicts.at(region.name), deps.page, deps.now) + "\n";
   return text;
 }
 
@@ -71,7 +72,7 @@ CommandResult RenderStatus(const StatusArguments& arguments, const StatusDeps& d
   const RegionVerdicts verdicts = EvaluateRegions(objects->items, secrets, deps);
   CommandResult result;
   if (arguments.format == "table" && !arguments.all) {
-    result.output = SummarizeRegions(regions, verdicts, deps.page);
+    result.output = SummarizeRegions(regions, verdicts, deps);
     if (arguments.secrets_timeout_seconds > 0) result.output += SecretsSummary(secrets, deps.page);
     if (!regions.empty()) result.output += "Add --all for every check, and for what the checks leave out.\n";
   } else if (arguments.format == "table" || !with_ages) {  // JSON has the times of the facts

@@ -107,7 +107,7 @@ std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& v
   return text.empty() ? "" : "\nNeeds attention:\n" + text;
 }
 
-std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
+std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page, WallTime now) {
   std::string text = SummaryLine(
       "nodes", fmt::format("{} qualified, {} outside", Number(region.qualified), Number(region.outside)), page);
   text += SummaryLine("namespaces",
@@ -120,7 +120,8 @@ std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdi
     std::vector<std::string> all;
     all.reserve(region.exceptions.size());
     for (const auto& one : region.exceptions)
-      all.push_back(fmt::format("{} for {} until {}", one.What(), one.Scope(), FormatTime(one.until)));
+      all.push_back(fmt::format("{} for {} {} {}", one.What(), one.Scope(), one.until > now ? "until" : "ended at",
+                                FormatTime(one.until)));
     text += SummaryLine("exceptions", checks::Examples(all), page);
   }
   for (const std::string& sentence : checks::VerdictOf(verdicts, "key-service").left_out())
@@ -130,11 +131,12 @@ std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdi
 
 }  // namespace
 
-std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
+std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page,
+                          WallTime now) {
   return SummaryHeading(region, verdicts, page) + PromiseLine("Data residency", "placement", verdicts, page) +
          PromiseLine("Local keys", "local-keys", verdicts, page) +
          PromiseLine("Staged updates", "staged-updates", verdicts, page) + AttentionLines(region, verdicts, page) +
-         (region.there ? "\n" + ScopeLines(region, verdicts, page) : "");
+         (region.there ? "\n" + ScopeLines(region, verdicts, page, now) : "");
 }
 
 std::string SecretsSummary(const checks::SecretsEncryption& secrets, const Page& page) {

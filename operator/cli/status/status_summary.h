@@ -11,7 +11,7 @@
 namespace rempart::cli {
 
 // `verdicts` has every check. The result ends with a newline.
-std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page);
+std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page, WallTime now);
 
 // One line, unless the encryption is broken or half done.
 std::string SecretsSummary(const checks::SecretsEncryption& secrets, const Page& page);

@@ -108,6 +108,17 @@ TEST(StatusCommand, AHealthyRegionBeginsWithItsPromisesAndIsShort) {
   EXPECT_THAT(ShowStatus({}, deps).output, HasSubstr(Painted(Ink::kGood, "holds", true)));
 }
 
+TEST(StatusCommand, SaysThatAnExceptionHasEnded) {
+  const auto with_end = [](WallTime until) {
+    Json region = Region("a", "True");
+    region["spec"]["exceptions"] = {
+        {{"name", "mirror"}, {"rule", "RP-301"}, {"namespace", "acme"}, {"reason", "x"}, {"until", FormatTime(until)}}};
+    return ShowStatus({}, DepsOf({region})).output;
+  };
+  EXPECT_THAT(with_end(Now()), HasSubstr("acme/* ended at " + FormatTime(Now())));
+  EXPECT_THAT(with_end(Now() + std::chrono::hours(1)), HasSubstr("acme/* until "));
+}
+
 TEST(StatusCommand, OneCauseIsNamedOnceWithItsNextCommand) {
   const auto expect = [](const StatusDeps& deps, const std::string& cause, const std::string& command) {
     const std::string text = ShowStatus({}, deps).output;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include <ranges>
 #include <utility>
 
 #include "src/base/json_members.h"
@@ -19,16 +18,25 @@ constexpr std::size_t kItemsInAnEntry = 100;
 constexpr int kExactSpans = 4, kMaxDoublings = 10;
 constexpr Duration kFirstWindow = std::chrono::minutes(2);
 
-// Counts and times change while the cause stays the same.
-bool NamesTheSame(std::string_view first, std::string_view second) {
-  const auto without_digits = std::views::filter([](char c) { return c < '0' || c > '9'; });
-  return std::ranges::equal(first | without_digits, second | without_digits);
+// Counts and times change while the cause stays the same. Digits after a word's first letter are part of a name, as in
+// ci-2 or RP-301.
+std::string WithoutFigures(std::string_view message) {
+  std::string rest;
+  bool in_name = false, in_figure = false;
+  for (const char c : message) {
+    const bool is_digit = c >= '0' && c <= '9', is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+    if (c == ' ') in_name = in_figure = false;
+    in_name = in_name || (is_letter && !in_figure);
+    in_figure = in_figure || (is_digit && !in_name);
+    if (!is_digit || in_name) rest.push_back(c);
+  }
+  return rest;
 }
 
 // A violation with another cause gets its own span, within the spans of its day.
 bool HasNewCause(const Span& span, const SpanNote& note, const Chain& chain, WallTime now) {
   return span.key.kind == kCheckSpan && span.key.value == "Violated" &&
-         !NamesTheSame(span.note.message, note.message) &&
+         WithoutFigures(span.note.message) != WithoutFigures(note.message) &&
          chain.StartsOnTheDayOf(span.key, now) <= kExactSpans + kMaxDoublings;
 }
 
@@ -69,10 +77,11 @@ std::vector<std::string> Recorder::Record(const Observation& observation, std::s
     const auto& [key, span] = *at;
     const auto current = observation.spans.find(key);
     const bool is_true = current != observation.spans.end();
-    const bool has_new_cause = is_true && HasNewCause(span, current->second, chain_, now);
-    if (is_true && !has_new_cause && span.window == Duration::zero()) continue;
+    const bool must_end = is_true ? HasNewCause(span, current->second, chain_, now) : observation.spans.empty();
+    const bool continues = is_true && !must_end;
+    if (continues && span.window == Duration::zero()) continue;
     Json item = KeyJson(key);
-    if (!Ends(span, is_true && !has_new_cause, now, item) && !has_new_cause && !observation.spans.empty()) continue;
+    if (!Ends(span, continues, now, item) && !must_end) continue;
     if (observation.spans.empty() || (key.kind == kNamespaceSpan && !exists(key.ns))) item["deleted"] = true;
     state_.repeats.erase(key);
     items.emplace_back("end", std::move(item));

@@ -132,8 +132,8 @@ TEST_F(History, EachCauseOfAViolationGetsARowWithinTheDaysLimit) {
     facts.rbac = sound;
   };
   RunFor(10min);
-  violate_through("first", 10min);
-  violate_through("second", 10min);
+  violate_through("ci-1", 10min);
+  violate_through("ci-2", 10min);
   RunFor(10min);
   EXPECT_THAT(Events(), ElementsAre("Violation  10-20", "Violation  20-30"));
   // From the fifth on, a repeat within minutes is merged if its cause is the same.
@@ -171,6 +171,16 @@ TEST_F(History, AnotherCountIsTheSameViolation) {
     RunFor(10min);
   }
   EXPECT_THAT(Events(), ElementsAre("Violation acme 0-"));
+}
+
+TEST_F(History, AnotherTimeIsTheSameViolationAndAnotherRuleIsNot) {
+  for (const char* message : {"RP-301 (2) since 2026-10-01T08:00:00Z.", "RP-301 (13) since 2026-10-02T09:30:00Z.",
+                              "RP-303 (13) since 2026-10-02T09:30:00Z."}) {
+    Observation observation = Observe();
+    observation.spans[{"france", kCheckSpan, "rules", "Violated"}] = {message};
+    Repeat(observation, 10min);
+  }
+  EXPECT_THAT(Events(), ElementsAre("Violation  0-20", "Violation  20-"));
 }
 
 TEST_F(History, KeepsTheLabelsAndAnnotationsThatAnAdminSet) {

@@ -122,12 +122,16 @@ void FactReader::ReadSites() {
   });
 }
 
-void FactReader::ReadNamespace(const api::Namespace& tenant) {
-  const std::string& ns = tenant.meta.key.name;
-  facts_.namespaces = {tenant};
+void FactReader::ReadRegions() {
   List(api::kRegions, [&](kube::View object) {
     if (auto region = kube::ParseAnswerJson(object.Minified())) facts_.regions.push_back(*std::move(region));
   });
+}
+
+void FactReader::ReadNamespace(const api::Namespace& tenant) {
+  const std::string& ns = tenant.meta.key.name;
+  facts_.namespaces = {tenant};
+  ReadRegions();
   ReadAll(api::kNodes, ReadNodeFacts, facts_.nodes);
   facts_.lists_all_pods = true;
   ReadPods(ns);

@@ -29,6 +29,8 @@ class FactReader {
   void ReadAccess();
   // Instead of the others, for a tenant's report: nodes, and what belongs to this namespace.
   void ReadNamespace(const api::Namespace& tenant);
+  // The part of ReadNamespace that is left once the namespace is deleted.
+  void ReadRegions();
 
  private:
   void List(const kube::Resource& resource, const std::function<void(kube::View)>& each, kube::ListCall call = {});

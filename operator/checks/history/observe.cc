@@ -66,7 +66,9 @@ Observation Observe(const checks::Context& in, const checks::Verdicts& verdicts)
         fmt::format("{}, {} in {}, {}", fmt::join(one.checks, ","), one.subject, one.binding, FormatTime(one.until));
     spans[{region, kExceptionSpan, one.name, Stored(what), Stored(ns)}] = {Stored(one.reason)};
   }
-  for (const std::string& ns : in.region.governed) spans[{.region = region, .kind = kNamespaceSpan, .ns = ns}];
+  for (const api::Namespace& ns : in.facts.namespaces)
+    if (in.region.governed.contains(ns.meta.key.name))
+      spans[{region, kNamespaceSpan, "", FormatTime(ns.meta.created), ns.meta.key.name}];
   for (const checks::CheckVerdict& one : verdicts) AddCheck(in, one, observation);
   return observation;
 }

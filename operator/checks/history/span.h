@@ -17,7 +17,7 @@ inline constexpr char kRegionSpan[] = "region";          // it exists; name: its
 inline constexpr char kModeSpan[] = "mode";              // name: the field; value: Audit, Warn or Enforce
 inline constexpr char kPauseSpan[] = "pause";            // value: its planned end
 inline constexpr char kExceptionSpan[] = "exception";    // name: its own; value: what it allows, and until when
-inline constexpr char kNamespaceSpan[] = "namespace";    // it is governed
+inline constexpr char kNamespaceSpan[] = "namespace";    // it is governed; value: when it was created
 inline constexpr char kCheckSpan[] = "check";            // name: its id; value: its result
 inline constexpr char kUnobservedSpan[] = "unobserved";  // name: one of the following
 inline constexpr char kRestart[] = "Restart", kInterruption[] = "Interruption", kRestore[] = "Restore",

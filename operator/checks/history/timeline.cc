@@ -74,7 +74,8 @@ class TimelineBuilder {
  public:
   TimelineBuilder(const Record& record, const Query& query) : query_(query), timeline_{query.since, query.until} {
     for (const Span& span : record.spans)
-      if (span.key.kind == kNamespaceSpan && span.key.region == query.region) tenants_.insert(span.key.ns);
+      if (OfTenant() && span.key.kind == kNamespaceSpan && span.key.region == query.region)
+        tenants_.insert(span.key.ns);
     for (const Span& span : record.spans)
       if (Concerns(span)) spans_.push_back(&span);
     std::ranges::stable_sort(spans_, {}, &Span::start);

@@ -1,5 +1,7 @@
 #include "operator/cli/report/report_command.h"
 
+#include <fmt/format.h>
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -110,6 +112,10 @@ CommandResult Report(const ReportArguments& arguments, const ReportDeps& deps) {
           : api::OperatorNamespace(facts->regions.empty() ? Json() : ValueAt(facts->regions.front(), {"status"}));
   if (deps.history) ReadHistory(arguments, operator_namespace, deps, *history);
   if (prints_json && !history->error.empty()) return Unusable("cannot read the history: " + history->error);
+  if (!arguments.ns.empty() && !LifetimeOf(arguments.ns, *facts, history->record))
+    return Unusable(fmt::format("namespace \"{}\" not found, and {}", arguments.ns,
+                                history->error.empty() ? "no region governed it in the history"
+                                                       : "cannot read the history: " + history->error));
   const ReportSettings settings{language, deps.rules(language), deps.tool_version, deps.now,
                                 deps.history ? &*history : nullptr};
   std::string page;

@@ -38,7 +38,7 @@ std::string ReportJson(const std::string& ns, const checks::Facts& facts, const 
       region["history"] =
           TimelineJson(history::TimelineOf(history.record, {name, history.since, history.until}), settings.language);
   } else {
-    for (const auto& [name, timeline] : TenantTimelines(facts, history))
+    for (const auto& [name, timeline] : TenantTimelines(ns, facts, history))
       regions[name] = {{"name", name},
                        {"checks", LastResultsJson(timeline)},
                        {"history", TimelineJson(timeline, settings.language)}};

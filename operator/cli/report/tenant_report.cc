@@ -25,6 +25,10 @@ std::vector<const T*> PointersTo(const std::vector<T>& all) {
   return pointers;
 }
 
+bool IsSpanOfNamespace(const history::Span& span, const std::string& ns) {
+  return span.key.kind == history::kNamespaceSpan && span.key.ns == ns;
+}
+
 // If several regions select the namespace, the oldest governs it.
 std::optional<checks::RegionView> GoverningRegion(const checks::Facts& facts, const ReportSettings& settings) {
   std::optional<checks::RegionView> oldest;
@@ -95,9 +99,10 @@ void WriteTenantsChecks(const history::Timeline& timeline, ReportPage& page) {
              rows);
 }
 
-void WriteTenantsHistory(const checks::Facts& facts, const ReportHistory& history, ReportPage& page) {
+void WriteTenantsHistory(const std::string& ns, const checks::Facts& facts, const ReportHistory& history,
+                         ReportPage& page) {
   if (!history.error.empty()) return WriteTimeline({}, history, page);
-  for (const auto& [region, timeline] : TenantTimelines(facts, history)) {
+  for (const auto& [region, timeline] : TenantTimelines(ns, facts, history)) {
     page.Chapter(page.Say("In region {}", "Dans la région {}", region));
     WriteTimeline(timeline, history, page);
     WriteTenantsChecks(timeline, page);
@@ -141,17 +146,27 @@ void WriteTenantsViolations(const std::string& ns, const checks::Context& in, co
 
 }  // namespace
 
-std::map<std::string, history::Timeline> TenantTimelines(const checks::Facts& facts, const ReportHistory& history) {
+std::optional<NamespaceLifetime> LifetimeOf(const std::string& ns, const checks::Facts& facts,
+                                            const history::Record& record) {
+  if (!facts.namespaces.empty()) return NamespaceLifetime{facts.namespaces.front().meta.created};
+  const history::Span* last = nullptr;
+  for (const history::Span& span : record.spans)
+    if (IsSpanOfNamespace(span, ns) && (last == nullptr || span.start >= last->start)) last = &span;
+  if (last == nullptr) return std::nullopt;
+  return NamespaceLifetime{ParseTime(last->key.value).value_or(last->start), last->end.value_or(WallTime::max())};
+}
+
+std::map<std::string, history::Timeline> TenantTimelines(const std::string& ns, const checks::Facts& facts,
+                                                         const ReportHistory& history) {
   std::map<std::string, history::Timeline> timelines;
+  const auto lifetime = LifetimeOf(ns, facts, history.record);
+  if (!lifetime) return timelines;
   // What is older than the namespace is an earlier tenant's.
-  const kube::Meta& ns = facts.namespaces.at(0).meta;
-  const WallTime since = std::max(history.since, ns.created);
+  const WallTime since = std::max(history.since, lifetime->created), until = std::min(history.until, lifetime->end);
   for (const history::Span& span : history.record.spans)
-    if (span.key.kind == history::kNamespaceSpan && span.key.ns == ns.key.name && span.start <= history.until &&
-        span.end.value_or(WallTime::max()) >= ns.created && since <= history.until &&
-        !timelines.contains(span.key.region))
-      timelines[span.key.region] =
-          history::TimelineOf(history.record, {span.key.region, since, history.until, ns.key.name});
+    if (IsSpanOfNamespace(span, ns) && span.start <= until && span.end.value_or(WallTime::max()) >= lifetime->created &&
+        since <= until && !timelines.contains(span.key.region))
+      timelines[span.key.region] = history::TimelineOf(history.record, {span.key.region, since, until, ns});
   return timelines;
 }
 
@@ -165,6 +180,12 @@ std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, 
                "about this namespace. Times are in UTC.",
                "Ce rapport n'est pas une certification. Il n'est pas signé, et montre ce que dit le serveur d'API "
                "du cluster sur cet espace de noms. Les heures sont en UTC."));
+  if (facts.namespaces.empty() && settings.history != nullptr) {
+    page.Text(page.Say("The namespace was deleted. This report has only its history.",
+                       "L'espace de noms a été supprimé. Ce rapport ne contient que son historique."));
+    WriteTenantsHistory(ns, facts, *settings.history, page);
+    return page.Take();
+  }
   const auto region = GoverningRegion(facts, settings);
   if (region) {
     const checks::Context in(*region, settings.language, settings.now);
@@ -185,7 +206,7 @@ std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, 
     page.Section(page.Say("Support access", "Accès du support"));
     WriteSupportRequests(PointersTo(facts.support), settings.now, page);
   }
-  if (settings.history != nullptr) WriteTenantsHistory(facts, *settings.history, page);
+  if (settings.history != nullptr) WriteTenantsHistory(ns, facts, *settings.history, page);
   if (const auto errors = UnreadErrors(facts); !errors.empty()) {
     page.Chapter(page.Say("Not in this report", "Absent de ce rapport"));
     page.Text(page.Say("An admin of the region can run the same command with more RBAC permissions.",

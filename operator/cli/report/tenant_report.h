@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "operator/checks/facts/facts.h"
@@ -10,8 +11,17 @@
 
 namespace rempart::cli {
 
+struct NamespaceLifetime {
+  WallTime created{};
+  WallTime end = WallTime::max();  // of a deleted namespace: when it was last governed
+};
+// If `facts` have no namespace, it is deleted: returns the last one of that name in the history, if there is one.
+std::optional<NamespaceLifetime> LifetimeOf(const std::string& ns, const checks::Facts& facts,
+                                            const history::Record& record);
+
 // Returns the namespace's part of the history of each region that governed it, by region.
-std::map<std::string, history::Timeline> TenantTimelines(const checks::Facts& facts, const ReportHistory& history);
+std::map<std::string, history::Timeline> TenantTimelines(const std::string& ns, const checks::Facts& facts,
+                                                         const ReportHistory& history);
 
 // `facts` are those of checks::FactReader::ReadNamespace.
 std::string TenantReportHtml(const std::string& ns, const checks::Facts& facts, const ReportSettings& settings);

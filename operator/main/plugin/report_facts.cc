@@ -63,10 +63,14 @@ Result<checks::Facts> ReadReportFacts(kube::Api& api) {
 
 Result<checks::Facts> ReadTenantFacts(kube::Api& api, const std::string& ns) {
   const auto reply = api.Get(api::kNamespaces, {"", ns}, {});
+  checks::Facts facts{.read_at = SystemClock().Now()};
+  if (!reply && reply.error().kind == ErrorKind::kNotFound) {  // the history may know it
+    checks::FactReader(api, facts).ReadRegions();
+    return facts;
+  }
   const auto view = reply ? kube::ParseOnThread(reply->body) : Fail(reply.error());
   const auto tenant = view ? api::DecodeNamespace(*view) : Fail(view.error());
   if (!tenant) return Fail(tenant.error());
-  checks::Facts facts{.read_at = SystemClock().Now()};
   checks::FactReader(api, facts).ReadNamespace(*tenant);
   AuditTenant(api, ns, facts);
   return facts;

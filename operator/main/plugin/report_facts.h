@@ -10,7 +10,7 @@ namespace rempart {
 // Only the regions must be readable. A kind that is not served is skipped. A kind whose list is forbidden or incomplete
 // is named in `unread`.
 Result<checks::Facts> ReadReportFacts(kube::Api& api);
-// For `report -n`. Only the namespace itself must be readable.
+// For `report -n`. Only the namespace itself must be readable. If it does not exist, the facts have only the regions.
 Result<checks::Facts> ReadTenantFacts(kube::Api& api, const std::string& ns);
 
 }  // namespace rempart

@@ -117,6 +117,17 @@ def test_restored_history_shows_as_a_gap(plain: Cluster, operator: Process) -> N
     assert json.loads(plain.rempart("report", "-o", "json").stdout)["historyProblems"] == []
 
 
+def test_deleted_namespace_still_has_its_report(plain: Cluster, operator: Process) -> None:
+    plain.api.create_namespace("former", {"rempart.dev/region": "france"})
+    plain.kubectl("create", "rolebinding", "share", "-n", "former", "--clusterrole=admin", "--group=system:authenticated")
+    wait_until("the violation", lambda: events_of(plain, "Violation", "-n", "former"), retry=(IndexError,))
+    plain.kubectl("delete", "namespace", "former")
+    wait_until("its end", lambda: all(one["end"] for one in events_of(plain, "Violation", "-n", "former")))
+    page = plain.rempart("report", "-n", "former", "--html", "-").stdout
+    assert "The namespace was deleted" in page and "former/share" in page and "acme" not in page
+    assert 'namespace "formr" not found' in plain.rempart("report", "-n", "formr", "-o", "json", status=2).stderr
+
+
 def test_policy_of_the_house_that_denies_every_pod_probe_is_no_violation(plain: Cluster, operator: Process, cleanup: ExitStack) -> None:
     for one in plain.api.apply(HOUSE_POLICY):
         cleanup.callback(plain.api.delete, one["kind"], one["metadata"]["name"])

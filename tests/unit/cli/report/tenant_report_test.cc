@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/cli/report/tables.h"
+#include "tests/support/checks/simulated_history.h"
 #include "tests/unit/cli/report/report_cluster.h"
 
 namespace rempart::cli::tenant_report_test {
@@ -38,6 +39,35 @@ TEST(TenantReport, PlacementNeedsTheNodesAndALiveOperator) {
   EXPECT_THAT(TenantHtml(Patched(R"({"status": {"checks": {"time": "2026-12-01T09:00:00Z"}}})")),
               Not(HasSubstr(kInside)));
   EXPECT_THAT(TenantHtml(Patched(R"({"spec": {"exemptNamespaces": ["acme"]}})")), HasSubstr("No region governs"));
+}
+
+TEST(TenantReport, OfADeletedNamespaceHasTheHistoryOfItsLastTenantAlone) {
+  using namespace std::chrono_literals;
+  history::simulated::Operator site;
+  const WallTime begin = site.clock.Now();
+  const auto come_and_go = [&](const std::string& pod) {
+    AddTenant(site.facts, "shop", {});
+    site.facts.namespaces.back().meta.created = site.clock.Now();
+    site.facts.violations = {{{"RP-303", "shop", 1, "Pod shop/" + pod}}};
+    site.RunFor(10min);
+    site.facts.violations.emplace();
+    for (const char* region : {"none", "france", "none"}) {
+      site.facts.namespaces.back().labels = {{"rempart.dev/region", region}};
+      site.RunFor(10min);
+    }
+    site.facts.namespaces.pop_back();
+    site.RunFor(10min);
+  };
+  come_and_go("of-the-first");
+  come_and_go("of-the-second");
+  const ReportHistory history{.record = site.Read(), .since = begin, .until = site.clock.Now()};
+  const history::Timeline timeline = TenantTimelines("shop", {}, history).at("france");
+  EXPECT_EQ(timeline.since, begin + 50min);
+  EXPECT_EQ(timeline.until, begin + 80min);
+  const std::string page = TenantReportHtml("shop", {}, {.now = site.clock.Now(), .history = &history});
+  EXPECT_THAT(page,
+              ::testing::AllOf(HasSubstr("was deleted"), HasSubstr("of-the-second"), Not(HasSubstr("of-the-first"))));
+  EXPECT_FALSE(LifetimeOf("shpo", {}, history.record));
 }
 
 TEST(SustainabilityTable, HasOnlyCurrentAndValidDeclarations) {

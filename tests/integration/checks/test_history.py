@@ -82,6 +82,8 @@ def test_night_abroad_outlives_the_operator_and_the_region(plain: Cluster, opera
         wait_until("the pod's admission", lambda name=name, tenant=tenant: plain.api.create(pod(name, pod_spec(nodeName="de-fra-1-a")), tenant),
                    retry=(ApiError,))
     wait_until("both tenants' violations", lambda: {"acme", "globex"} <= {one["namespace"] for one in events_of(plain, "Violation")})
+    # The pods are counted at once, and named by the next audit.
+    wait_until("the pod's name", lambda: any("night-batch" in one["cause"] for one in events_of(plain, "Violation")))
     # The region's status names only the first five pods, all of acme.
     page = plain.rempart("report", "-n", "globex", "--html", "-").stdout
     assert "<td>Pod globex/night-batch</td>" in page and "may be incomplete" not in page and "acme" not in page

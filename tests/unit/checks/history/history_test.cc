@@ -256,6 +256,15 @@ TEST_F(History, ADeletedNamespaceDidNotLeave) {
   EXPECT_THAT(Events(), IsEmpty());
 }
 
+TEST_F(History, ANamespaceThatIsReplacedBetweenTwoChecksDidNotLeave) {
+  RunFor(10min);
+  facts.namespaces.back().meta.created = clock.Now();
+  RunFor(10min);
+  EXPECT_THAT(Entries(), HasSubstr(FormatTime(facts.namespaces.back().meta.created)));
+  EXPECT_THAT(Events(), IsEmpty());
+  EXPECT_THAT(States("placement", "globex"), ElementsAre("Holds"));
+}
+
 TEST_F(History, TimeWithoutAnOperatorIsUnobserved) {
   RunFor(10min + 1s);
   clock.Advance(1h - 1s);

@@ -31,7 +31,9 @@ using web::http::client::http_client_config;
 
 using Body = concurrency::streams::container_buffer<std::vector<std::uint8_t>>;
 
-constexpr std::size_t kThreads = 2;                          // nothing blocks them
+// cpprestsdk closes a socket without waiting for a read that another thread is starting on it, and then crashes. So it
+// gets one thread, which nothing blocks, and requests are cancelled on that thread too.
+constexpr std::size_t kThreads = 1;
 constexpr std::size_t kMaxClients = 32;                      // the least recently used is dropped
 constexpr std::chrono::milliseconds kStopPollInterval{100};  // try_lock_until takes no stop_token, so poll
 // Allowance for headers, TLS overhead, and bytes in flight when the limit is reached.
@@ -139,7 +141,7 @@ class SdkCaller final : public Caller {
     exchange->ended.wait_until(lock, stop, end, [&] { return exchange->result.has_value(); });
     if (exchange->result) return *std::move(exchange->result);
     lock.unlock();
-    cancel.cancel();  // closes the connection
+    (void)pplx::create_task([cancel] { cancel.cancel(); });  // closes the connection; see kThreads
     if (stop.stop_requested()) return Fail(Error::Cancelled("cancelled during the request"));
     Error late = Error::Transient(fmt::format("timed out after {} ms", call.deadline.count()));
     if (exchange->sent) late.reason = kNoAnswer;

@@ -63,7 +63,7 @@ class Caller {
   virtual ~Caller() = default;
   virtual Result<Answer> Do(const Service& service, const Call& call, std::stop_token stop) = 0;
 };
-// cpprestsdk's two threads per process start with the first call.
+// cpprestsdk's one thread per process starts with the first call.
 std::unique_ptr<Caller> MakeCaller(std::string user_agent);
 
 }  // namespace rempart::rest

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include <array>
 #include <thread>
 
 #include "tests/support/http/fixture.h"
@@ -148,6 +149,30 @@ TEST_F(CallerTest, AStopEndsACall) {
   const auto answer = caller->Do(At(server), {.deadline = std::chrono::minutes(1)}, stop.get_token());
   ASSERT_FALSE(answer);
   EXPECT_EQ(answer.error().kind, ErrorKind::kCancelled);
+}
+
+// Closing the socket while another thread starts its next read would crash the process.
+TEST_F(CallerTest, AStopWhileTheAnswerArrivesLeavesTheCallerUsable) {
+  constexpr std::size_t kCalls = 100;
+  std::array<std::stop_source, kCalls> stops;
+  const RawServer server(WithTls(), [&](Connection& connection) {
+    (void)connection.Handshake();
+    const auto request = connection.Read();
+    if (!request) return;
+    const std::size_t call = std::stoul(request->body);
+    if (call == kCalls) return (void)connection.Answer("ok");
+    (void)connection.Write("HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n");
+    for (std::size_t sent = 0; sent < 99'999 && connection.Write("x"); ++sent)
+      if (sent == call) stops.at(call).request_stop();
+    (void)connection.AwaitClosed();
+  });
+  for (std::size_t call = 0; call < kCalls; ++call) {
+    const auto answer =
+        caller->Do(At(server), {.method = "POST", .json = std::to_string(call)}, stops.at(call).get_token());
+    ASSERT_FALSE(answer);
+    ASSERT_EQ(answer.error().kind, ErrorKind::kCancelled) << answer.error().message;
+  }
+  EXPECT_TRUE(Ask(server, {.method = "POST", .json = std::to_string(kCalls)}));
 }
 
 TEST_F(CallerTest, ALongerBodyThanItSaidIsCutAndAShorterOneRefused) {

@@ -133,11 +133,14 @@ Json ClusterTest::AwaitWorkload(const std::string& name, const std::string& cond
 }
 
 Json ClusterTest::AwaitRegion(const std::string& condition, const std::string& status, const std::string& reason) {
+  // Beside a compiler, an API server can take a minute to accept all of a region's admission policies.
+  constexpr auto kLimit = std::chrono::minutes(3);
   Json last;
-  const auto region = cluster().Await(api::kRegions, {"", region_}, [&](const Json& now) {
+  const auto is_reached = [&](const Json& now) {
     last = ConditionOf(now, condition);
     return HasCondition(now, condition, status, reason);
-  });
+  };
+  const auto region = cluster().Await(api::kRegions, {"", region_}, is_reached, kLimit);
   // The summary of a run shows only the start of a test's first failure.
   if (!region) ADD_FAILURE() << last.dump();
   return region.value_or(Json());

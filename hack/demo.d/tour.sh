@@ -104,7 +104,11 @@ tell 'before:'
 show_places web
 kubectl label node fr-par-2-a topology.kubernetes.io/zone=de-fra-1 --overwrite >/dev/null
 check 'it is written down as lost' becomes node/fr-par-2-a '.metadata.labels.rempart\.node-restriction\.kubernetes\.io/lost-region' france
-check 'new pods are kept off it' becomes node/fr-par-2-a '.spec.taints[?(@.key=="rempart.dev/outside")].effect' NoSchedule
+kept_off() { # by a taint during the grace period, and after it because the region's label is gone
+  kubectl get node fr-par-2-a -o json | jq -e 'any(.spec.taints[]?; .key == "rempart.dev/outside" and .effect == "NoSchedule") or
+    .metadata.labels["rempart.node-restriction.kubernetes.io/region"] == null'
+}
+check 'new pods are kept off it' kept_off
 check 'the region says why' becomes sovereignregion/france '.status.outside[?(@.node=="fr-par-2-a")].reason' UnknownLocation
 emptied() { # but of what has ended there, as the Job's pod may have
   prints_nothing kubectl get pods -n acme --field-selector="spec.nodeName=fr-par-2-a,$not_ended" -o name

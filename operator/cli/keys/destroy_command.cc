@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "operator/cli/common/retry_on_conflict.h"
 #include "operator/cli/keys/destruction_command.h"
 #include "operator/cli/keys/destruction_objects.h"
 #include "operator/cli/keys/service_outage.h"
@@ -101,7 +102,10 @@ class KeyDestroyer {
     const std::optional<GitConflict> conflict = key_.request_in_git;
     if (HasRequest()) {
       auto stored = WriteDestroyRequest(deps_.api, key_, nullptr);
-      if (!stored && stored.error().kind == ErrorKind::kDenied) return WithdrawApproval(stored.error());
+      if (!stored && stored.error().kind == ErrorKind::kDenied) {
+        const auto result = RetryOnConflict([&] { return WithdrawApproval(stored.error()); });
+        return result ? *result : Unusable("not cancelled, so run the command again: " + result.error().message);
+      }
       if (!stored) return WriteFailed(stored.error());
       key_ = *std::move(stored);
     }
@@ -257,8 +261,9 @@ class KeyDestroyer {
     });
   }
 
-  // For an admin who may not change the TenantKey. `denied` is the error of that attempt.
-  CommandResult WithdrawApproval(const Error& denied) {
+  // For an admin who may not change the TenantKey. `denied` is the error of that attempt. Errors: those of the
+  // deletion.
+  Result<CommandResult> WithdrawApproval(const Error& denied) {
     const auto approval = GetDestructionApproval(deps_.api, key_);
     if (!approval && approval.error().kind == ErrorKind::kDenied) return Unusable(denied.message);
     if (!approval && approval.error().kind != ErrorKind::kNotFound) return Unusable(approval.error().message);
@@ -268,7 +273,7 @@ class KeyDestroyer {
         return TooLate();
       }
       if (const Status deleted = DeleteDestructionApproval(deps_.api, *approval); !deleted)
-        return Unusable("not cancelled, so run the command again: " + deleted.error().message);
+        return Fail(deleted.error());
     }
     return AwaitKey("the cancellation; do not rely on it until it does", [&]() -> Outcome {
       if (IsPastCancelling(key_.progress.phase)) return TooLate();

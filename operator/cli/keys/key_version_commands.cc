@@ -12,6 +12,7 @@
 
 #include "operator/api/tenant_key.h"
 #include "operator/cli/common/field_managers.h"
+#include "operator/cli/common/retry_on_conflict.h"
 #include "operator/cli/keys/key_view.h"
 #include "operator/cli/keys/service_outage.h"
 #include "src/base/json_members.h"
@@ -22,7 +23,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kVersionPoll{200};
 constexpr std::chrono::hours kRecentUse{24};
-constexpr int kMaxPatchAttempts = 5;
 
 // A key service of an earlier release writes observedGeneration too, but ignores these fields.
 bool AppliesVersionStates(const Json& key) {
@@ -117,25 +117,23 @@ Result<VersionChange> PlanVersionChange(const Json& key, const KeyArguments& arg
 
 // The patch has the resourceVersion that it was planned for, so two callers do not undo each other.
 Result<VersionChange> StoreVersionChange(const KeyArguments& arguments, const KeyCommandDeps& deps) {
-  for (int attempt = 1;; ++attempt) {
-    const auto key = GetTenantKey(deps.api, {arguments.ns, arguments.key});
-    if (!key) return Fail(key.error());
-    auto change = PlanVersionChange(*key, arguments, deps.clock.Now());
-    if (!change) return change;
-    change->conflict = FindGitConflict(*key, change->patch);
-    change->patch = RememberGitConflict(change->conflict, change->patch);
-    if (Json renamed = RenamePluginManager(*key); !renamed.is_null())
-      change->patch["metadata"]["managedFields"] = std::move(renamed);
-    change->patch["metadata"]["resourceVersion"] = ValueAt(*key, {"metadata", "resourceVersion"});
-    // Strict: an outdated CRD would drop the field, and the version would stay usable.
-    const auto reply = deps.api.Patch(
-        api::kTenantKeys, {arguments.ns, arguments.key}, kube::PatchType::kMerge, change->patch.dump(), false, {}, {},
-        fmt::format("{}&fieldValidation=Strict{}", kPluginManagerQuery, arguments.dry_run ? "&dryRun=All" : ""));
-    if (reply) return change;
-    Error error = reply.error();
-    if (error.message.contains("unknown field")) error.message += ": upgrade Rempart's CRDs";
-    if (error.kind != ErrorKind::kConflict || attempt == kMaxPatchAttempts) return Fail(std::move(error));
-  }
+  const auto key = GetTenantKey(deps.api, {arguments.ns, arguments.key});
+  if (!key) return Fail(key.error());
+  auto change = PlanVersionChange(*key, arguments, deps.clock.Now());
+  if (!change) return change;
+  change->conflict = FindGitConflict(*key, change->patch);
+  change->patch = RememberGitConflict(change->conflict, change->patch);
+  if (Json renamed = RenamePluginManager(*key); !renamed.is_null())
+    change->patch["metadata"]["managedFields"] = std::move(renamed);
+  change->patch["metadata"]["resourceVersion"] = ValueAt(*key, {"metadata", "resourceVersion"});
+  // Strict: an outdated CRD would drop the field, and the version would stay usable.
+  const auto reply = deps.api.Patch(
+      api::kTenantKeys, {arguments.ns, arguments.key}, kube::PatchType::kMerge, change->patch.dump(), false, {}, {},
+      fmt::format("{}&fieldValidation=Strict{}", kPluginManagerQuery, arguments.dry_run ? "&dryRun=All" : ""));
+  if (reply) return change;
+  Error error = reply.error();
+  if (error.message.contains("unknown field")) error.message += ": upgrade Rempart's CRDs";
+  return Fail(std::move(error));
 }
 
 CommandResult AwaitVersionChange(const VersionChange& change, Duration timeout, const KeyArguments& arguments,
@@ -158,7 +156,7 @@ CommandResult AwaitVersionChange(const VersionChange& change, Duration timeout, 
 CommandResult ChangeKeyVersions(const KeyArguments& arguments, const KeyCommandDeps& deps) {
   const auto timeout = ParseDuration(arguments.timeout);
   if (!timeout) return Unusable("--timeout: " + timeout.error().message);
-  const auto change = StoreVersionChange(arguments, deps);
+  const auto change = RetryOnConflict([&] { return StoreVersionChange(arguments, deps); });
   if (!change) return Unusable(change.error().message);
   CommandResult result = arguments.dry_run ? CommandResult{"(dry run) " + change->done, change->warning}
                                            : AwaitVersionChange(*change, *timeout, arguments, deps);

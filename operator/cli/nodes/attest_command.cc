@@ -9,6 +9,7 @@
 #include "operator/api/names.h"
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/common/flags.h"
+#include "operator/cli/common/retry_on_conflict.h"
 #include "operator/cli/common/signing_key.h"
 #include "operator/cli/nodes/attest.h"
 #include "operator/crds/object_reader.h"
@@ -69,6 +70,38 @@ Result<crypto::DsseEnvelope> Sign(const AttestArguments& arguments, const Attest
   if (!valid) return Fail(Error(valid.error()).While("--valid"));
   stated.valid = *valid;
   return SignAnew(subject.node, stated, key, now);
+}
+
+Result<CommandResult> SignAndApply(const AttestArguments& arguments, const crypto::PrivateKey& key,
+                                   const AttestDeps& deps) {
+  const auto subject = SubjectOf(arguments, deps);
+  if (!subject) return Fail(subject.error());
+  if (!arguments.authority.empty()) {
+    if (auto known = CheckAuthority(arguments.authority, key.public_key(), subject->regions); !known)
+      return Fail(known.error());
+  }
+  const std::string name = NameOf(arguments);
+  if (subject->existing && subject->existing->node != arguments.node) {
+    return Fail(Error::Invalid(
+        fmt::format("NodeAttestation {} is for node {}, and that field is immutable: choose another --name", name,
+                    subject->existing->node)));
+  }
+  const auto envelope = Sign(arguments, *subject, key, deps.now);
+  if (!envelope) return Fail(envelope.error());
+
+  const Json manifest = AttestationManifest(name, arguments.node, *envelope);
+  std::string said = DescribeAttestation(*envelope, name, subject->node, subject->regions, deps.now);
+  if (!arguments.dry_run) {
+    if (auto applied = deps.apply(manifest, subject->existing); !applied) return Fail(applied.error());
+    said += fmt::format("nodeattestation.rempart.dev/{} {}\n", name, subject->existing ? "configured" : "created");
+  }
+  std::string output;
+  if (arguments.format == "json") {
+    output = manifest.dump(2) + "\n";
+  } else if (arguments.dry_run || arguments.format == "yaml") {
+    output = AttestationYaml(manifest);
+  }
+  return CommandResult{output, said, 0};
 }
 
 }  // namespace
@@ -178,33 +211,8 @@ CommandResult Attest(const AttestArguments& arguments, const AttestDeps& deps) {
   if (const std::string why = Misuse(arguments); !why.empty()) return Unusable(why);
   const auto key = SigningKey(arguments.key, arguments.passphrase_file, deps.passphrase);
   if (!key) return Unusable(key.error());
-  const auto subject = SubjectOf(arguments, deps);
-  if (!subject) return Unusable(subject.error());
-  if (!arguments.authority.empty()) {
-    if (auto known = CheckAuthority(arguments.authority, key->public_key(), subject->regions); !known)
-      return Unusable(known.error());
-  }
-  const std::string name = NameOf(arguments);
-  if (subject->existing && subject->existing->node != arguments.node) {
-    return Unusable(fmt::format("NodeAttestation {} is for node {}, and that field is immutable: choose another --name",
-                                name, subject->existing->node));
-  }
-  const auto envelope = Sign(arguments, *subject, *key, deps.now);
-  if (!envelope) return Unusable(envelope.error());
-
-  const Json manifest = AttestationManifest(name, arguments.node, *envelope);
-  std::string said = DescribeAttestation(*envelope, name, subject->node, subject->regions, deps.now);
-  if (!arguments.dry_run) {
-    if (auto applied = deps.apply(manifest, subject->existing); !applied) return Unusable(applied.error());
-    said += fmt::format("nodeattestation.rempart.dev/{} {}\n", name, subject->existing ? "configured" : "created");
-  }
-  std::string output;
-  if (arguments.format == "json") {
-    output = manifest.dump(2) + "\n";
-  } else if (arguments.dry_run || arguments.format == "yaml") {
-    output = AttestationYaml(manifest);
-  }
-  return {output, said, 0};
+  const auto result = RetryOnConflict([&] { return SignAndApply(arguments, *key, deps); });
+  return result ? *result : Unusable(result.error());
 }
 
 }  // namespace rempart::cli

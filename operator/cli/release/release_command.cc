@@ -11,6 +11,7 @@
 #include "operator/api/release_state.h"
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
+#include "operator/cli/common/retry_on_conflict.h"
 #include "operator/cli/release/release_actions.h"
 #include "src/base/json_members.h"
 
@@ -32,13 +33,13 @@ std::string WarnOfMigration(const Json& release) {
                      TextAtPointer(release, "/metadata/name"));
 }
 
-CommandResult ApplyChange(const Result<Json>& release, Json patch, const std::string& said,
-                          const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+Result<CommandResult> ApplyChange(const Result<Json>& release, Json patch, const std::string& said,
+                                  const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   const auto conflict = FindGitConflict(release.value_or(Json()), {{"spec", patch["spec"]}});
-  if (arguments.dry_run && !release) return Unusable(release.error());
+  if (arguments.dry_run && !release) return Fail(release.error());
   if (!arguments.dry_run)
     if (auto patched = deps.patch(arguments.name, RememberGitConflict(conflict, std::move(patch))); !patched)
-      return Unusable(patched.error());
+      return Fail(patched.error());
   CommandResult result{(arguments.dry_run ? "(dry run) " : "") + said, "", 0};
   ReportGitConflict(conflict, result);
   return result;
@@ -57,8 +58,7 @@ Status CheckReached(const ReleaseArguments& arguments, const ReleaseDeps& deps) 
   return Fail(Error::Invalid(fmt::format("{} has not reached the wave of namespace {}", arguments.name, arguments.ns)));
 }
 
-CommandResult GoForward(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
-  if (arguments.ns.empty()) return Unusable("add -n with the namespace that is to run " + arguments.name);
+Result<CommandResult> ChangeRollbackExceptions(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   const auto release = deps.get(arguments.name);
   if (!release) return Unusable(release.error());
   const auto listed = MemberTexts(ValueAt(*release, {"spec", "rollback"}), "except");
@@ -79,6 +79,12 @@ CommandResult GoForward(const ReleaseArguments& arguments, const ReleaseDeps& de
                                     : fmt::format("namespace {} gets {} again, and keeps it until a newer release\n",
                                                   arguments.ns, arguments.name),
                      arguments, deps);
+}
+
+CommandResult GoForward(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
+  if (arguments.ns.empty()) return Unusable("add -n with the namespace that is to run " + arguments.name);
+  const auto result = RetryOnConflict([&] { return ChangeRollbackExceptions(arguments, deps); });
+  return result ? *result : Unusable(result.error());
 }
 
 // These fields have no default, so GitOps tools leave them alone unless a manifest has them.
@@ -106,7 +112,8 @@ CommandResult Change(const ReleaseArguments& arguments, const ReleaseDeps& deps)
       said += " is resumed\n";
     }
   }
-  CommandResult result = ApplyChange(release, {{"spec", spec}}, said, arguments, deps);
+  const auto applied = ApplyChange(release, {{"spec", spec}}, said, arguments, deps);
+  CommandResult result = applied ? *applied : Unusable(applied.error());
   if (arguments.action == ReleaseAction::kAbort && release) result.error += WarnOfMigration(*release);
   return result;
 }

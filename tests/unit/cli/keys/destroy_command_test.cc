@@ -220,6 +220,24 @@ TEST_F(KeyDestroy, AnAdminWhoMayNotPatchTheKeyWithdrawsTheApproval) {
   EXPECT_THAT(result.output, HasSubstr("stays disabled"));
 }
 
+TEST_F(KeyDestroy, AStatusUpdateDoesNotStopAWithdrawalUnlessItIsTooLate) {
+  Scheduled();
+  errors["PATCH key"] = Error::Denied("patch is forbidden");
+  ServiceReports("Requested");
+  const auto cancel_while_it_becomes = [&](const std::string& phase) {
+    approvals.begin()->second["status"]["phase"] = "Scheduled";
+    before_delete = [phase](Json& approval) {
+      approval["status"]["phase"] = phase;
+      approval["metadata"]["resourceVersion"] = phase;
+    };
+    return Destroy("--cancel");
+  };
+  EXPECT_THAT(cancel_while_it_becomes("Destroying").error, HasSubstr("too late"));
+  ASSERT_EQ(approvals.size(), 1U);
+  EXPECT_THAT(cancel_while_it_becomes("Scheduled").output, HasSubstr("The approval is withdrawn."));
+  EXPECT_TRUE(approvals.empty());
+}
+
 TEST_F(KeyDestroy, WaitsThroughAnOutageOfTheApiServer) {
   int pauses = 0;
   service = [&] {

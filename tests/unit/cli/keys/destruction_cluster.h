@@ -64,6 +64,7 @@ class DestructionCluster : public kube::Api, public testing::Test {
   std::string user = "amelie";
   std::optional<std::string> typed;
   std::function<void()> service;
+  std::function<void(Json& approval)> before_delete;
   int writes = 0;
   SeededRandom random{1};
 
@@ -95,8 +96,9 @@ class DestructionCluster : public kube::Api, public testing::Test {
     if (found == approvals.end()) return Fail(Error::NotFound("keydestruction not found"));
     kube::Reply reply = Answer(found->second);
     if (call.method == "DELETE") {
-      EXPECT_EQ(Json::parse(call.body)["preconditions"]["resourceVersion"],
-                found->second["metadata"]["resourceVersion"]);
+      if (before_delete) before_delete(found->second);
+      if (Json::parse(call.body)["preconditions"]["resourceVersion"] != found->second["metadata"]["resourceVersion"])
+        return Fail(Error::Conflict("the object has been modified"));
       approvals.erase(found);
     }
     return reply;

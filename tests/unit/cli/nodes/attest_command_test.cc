@@ -227,6 +227,44 @@ TEST_F(AttestTest, TwoSignaturesMakeAThreshold) {
   EXPECT_EQ(applied["spec"]["envelope"]["signatures"].size(), 2u);
 }
 
+TEST_F(AttestTest, AfterAConflictTheStatementIsReadAndCheckedAgain) {
+  ASSERT_EQ(Run().exit_code, 0);
+  const auto in_france = subject.existing;
+  arguments.country = "DE";
+  ASSERT_EQ(Run().exit_code, 0);
+  const auto in_germany = subject.existing;
+  arguments.country = "FR";
+  SignToo();
+  const auto apply = deps.apply;
+  const auto run_overtaken_by = [&](const std::optional<api::NodeAttestation>& written) {
+    subject.existing = in_france;
+    int attempts = 0;
+    deps.apply = [&](const Json& manifest, const std::optional<api::NodeAttestation>& existing) -> Status {
+      if (++attempts > 1) return apply(manifest, existing);
+      subject.existing = written;
+      return Fail(Error::Conflict("the object has been modified"));
+    };
+    return Run();
+  };
+  EXPECT_EQ(run_overtaken_by(in_france).exit_code, 0);
+  EXPECT_TRUE(Verdict(2).holds());
+  EXPECT_THAT(run_overtaken_by(in_germany).error, HasSubstr("the existing statement says \"DE\""));
+  EXPECT_EQ(subject.existing->envelope.signatures.size(), 1U);
+}
+
+TEST_F(AttestTest, OnlyConflictsAreRetriedAndNotForEver) {
+  for (const auto& [error, expected] :
+       {std::pair(Error::Conflict("modified"), 10), std::pair(Error::Denied("forbidden"), 1)}) {
+    int attempts = 0;
+    deps.apply = [&](const Json&, const std::optional<api::NodeAttestation>&) -> Status {
+      ++attempts;
+      return Fail(error);
+    };
+    EXPECT_EQ(Run().error, "error: " + error.message + "\n");
+    EXPECT_EQ(attempts, expected);
+  }
+}
+
 TEST_F(AttestTest, NobodySignsWhatHeDidNotSay) {
   SignToo();
   EXPECT_THAT(Run().error, HasSubstr("there is no NodeAttestation fr-par-1"));

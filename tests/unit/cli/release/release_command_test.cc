@@ -111,6 +111,20 @@ TEST_F(ReleaseCommandTest, RollbackAbortsInAnOrderThatStartsNothingElse) {
   EXPECT_EQ(aborted, "6245");
 }
 
+TEST_F(ReleaseCommandTest, ForwardKeepsWhatAnotherCommandWroteMeanwhile) {
+  release_ = Json::parse(R"({"metadata": {"resourceVersion": "1"}, "spec": {"rollback": {"except": ["a", "b"]}}})");
+  deps_.patch = [&](const std::string&, const Json& patch) -> Status {
+    release_ = Json::parse(R"({"metadata": {"resourceVersion": "2"}, "spec": {"rollback": {"except": ["a", "c"]}}})");
+    if (patch["metadata"]["resourceVersion"] != "2") return Fail(Error::Conflict("the object has been modified"));
+    release_.merge_patch(patch);
+    return {};
+  };
+  arguments_.ns = "a";
+  arguments_.undo = true;
+  EXPECT_EQ(Run(kForward).exit_code, 0);
+  EXPECT_EQ(release_["spec"]["rollback"]["except"], Json::array({"c"}));
+}
+
 TEST_F(ReleaseCommandTest, WatchShowsBarsUntilTheReleaseEnds) {
   release_ = Json::parse(
       R"({"status":{"state":"RollingOut","waves":[{"name":"canary","state":"Updating","updated":1,"total":2}]}})");

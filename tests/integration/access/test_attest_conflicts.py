@@ -1,0 +1,28 @@
+"""Authorities that sign at the same time, while the operator updates the attestation's status."""
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import yaml
+
+from lib.api import VERSION, field
+from lib.cluster import Cluster
+
+NAMES = ("host", "auditor", "owner", "insurer")
+
+
+def test_no_signature_is_refused_or_lost(work: Path) -> None:
+    with Cluster("attest-conflicts", without=["scheduler"]) as cluster:
+        api = cluster.api
+        cluster.install_chart()
+        authorities = [yaml.safe_load(cluster.rempart("keygen", "--name", name, "--out", work / name).stdout)["authorities"][0]
+                       for name in NAMES]
+        hosting = {"locations": [{"region": "fr-par", "zones": ["fr-par-1"], "country": "FR"}],
+                   "attestation": {"required": False, "threshold": len(NAMES), "authorities": authorities}}
+        api.create({"apiVersion": VERSION, "kind": "SovereignRegion", "metadata": {"name": "france"}, "spec": {"country": "FR", "hosting": hosting}})
+        attest = ("attest", "node", "fr-par-1-a", "--country", "FR", "--key")
+        with cluster.start_operator(as_chart=True), ThreadPoolExecutor(len(NAMES)) as pool:
+            for hours in range(1, 11):
+                cluster.rempart(*attest, work / NAMES[0], "--site", "Paris, DC3", "--host", "Host SAS", "--valid", f"{hours}h")
+                list(pool.map(lambda name: cluster.rempart(*attest, work / name, "--add-signature"), NAMES[1:]))
+                assert len(field(api.get("NodeAttestation", "fr-par-1-a"), "spec.envelope.signatures")) == len(NAMES)
+            api.wait_for_condition("NodeAttestation", "fr-par-1-a", "Valid", reason="Attested")

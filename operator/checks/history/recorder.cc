@@ -35,7 +35,7 @@ std::string WithoutFigures(std::string_view message) {
 
 // A violation with another cause gets its own span, within the spans of its day.
 bool HasNewCause(const Span& span, const SpanNote& note, const Chain& chain, WallTime now) {
-  return span.key.kind == kCheckSpan && span.key.value == "Violated" &&
+  return span.key.kind == kCheckSpan && span.key.value == "Violated" && span.note.message != note.message &&
          WithoutFigures(span.note.message) != WithoutFigures(note.message) &&
          chain.StartsOnTheDayOf(span.key, now) <= kExactSpans + kMaxDoublings;
 }

@@ -265,6 +265,23 @@ TEST_F(History, ANamespaceThatIsReplacedBetweenTwoChecksDidNotLeave) {
   EXPECT_THAT(States("placement", "globex"), ElementsAre("Holds"));
 }
 
+TEST_F(History, NamespaceEntriesWithoutACreationTimeContinueAfterAnUpgrade) {
+  Observation older = Observe();
+  for (const api::Namespace& ns : facts.namespaces) {
+    auto span = older.spans.extract({"france", kNamespaceSpan, "", FormatTime(ns.meta.created), ns.meta.key.name});
+    if (span.empty()) continue;
+    span.key().value.clear();
+    older.spans.insert(std::move(span));
+  }
+  Repeat(older, 10min);
+  const std::string created = fmt::format(R"("value":"{}")", FormatTime(facts.namespaces.back().meta.created));
+  EXPECT_THAT(Entries(), Not(HasSubstr(created)));
+  RunFor(10min);
+  EXPECT_THAT(Entries(), HasSubstr(created));
+  EXPECT_THAT(Events(), IsEmpty());
+  EXPECT_THAT(States("placement", "globex"), ElementsAre("Holds"));
+}
+
 TEST_F(History, TimeWithoutAnOperatorIsUnobserved) {
   RunFor(10min + 1s);
   clock.Advance(1h - 1s);

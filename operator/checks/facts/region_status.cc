@@ -155,6 +155,10 @@ std::string RegionStatus::Exception::Scope() const {
   return binding.empty() ? ns + "/" + (workload.empty() ? "*" : workload) : subject + " in " + binding;
 }
 
+std::string RegionStatus::Exception::End(WallTime now) const {
+  return (until > now ? "until " : "ended at ") + FormatTime(until);
+}
+
 bool RegionStatus::MayBeOutside(const std::string& node) const {
   return outside != names_outside.size() || std::ranges::count(names_outside, node) > 0;
 }

@@ -35,8 +35,9 @@ struct RegionStatus {
     std::vector<std::string> checks{}, access{};
     std::string binding{}, subject{};
 
-    std::string What() const;   // the rule, or the checks
-    std::string Scope() const;  // "acme/web", "acme/*", or "group:ops in kube-system/ops"
+    std::string What() const;             // the rule, or the checks
+    std::string Scope() const;            // "acme/web", "acme/*", or "group:ops in kube-system/ops"
+    std::string End(WallTime now) const;  // "until TIME", or "ended at TIME"
   };
   struct DeniedWorkload {
     std::string workload, rule, message;

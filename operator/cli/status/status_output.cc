@@ -204,8 +204,7 @@ void ExceptionsAndDenials(const RegionStatus& region, Lines& page, WallTime now)
   std::string_view label = "exceptions";
   for (const auto& one : region.exceptions)
     page.Line(std::exchange(label, ""),
-              fmt::format("{}: {} for {}, {} {} ({})", one.name, one.What(), one.Scope(),
-                          one.until > now ? "until" : "ended at", FormatTime(one.until), one.reason));
+              fmt::format("{}: {} for {}, {} ({})", one.name, one.What(), one.Scope(), one.End(now), one.reason));
   if (const auto& ending = region.exceptions_ending; ending && ending->status == "True") page.Line("", ending->message);
   label = "denied pods";
   for (const auto& one : region.denied) page.Line(std::exchange(label, ""), DescribeDenial(one));

@@ -120,8 +120,7 @@ std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdi
     std::vector<std::string> all;
     all.reserve(region.exceptions.size());
     for (const auto& one : region.exceptions)
-      all.push_back(fmt::format("{} for {} {} {}", one.What(), one.Scope(), one.until > now ? "until" : "ended at",
-                                FormatTime(one.until)));
+      all.push_back(fmt::format("{} for {} {}", one.What(), one.Scope(), one.End(now)));
     text += SummaryLine("exceptions", checks::Examples(all), page);
   }
   for (const std::string& sentence : checks::VerdictOf(verdicts, "key-service").left_out())

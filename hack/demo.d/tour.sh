@@ -13,7 +13,7 @@ tell "the operator runs (pid $operator_pid)"
 
 heading '2. A region is declared: country FR, three zones of Paris'
 declare_region
-kubectl patch sovereignregion france --type=merge -p '{"spec":{"hosting":{"onLoss":{"gracePeriod":"3s","deadline":"30s"}}}}' >/dev/null
+kubectl patch sovereignregion france --type=merge -p '{"spec":{"hosting":{"onLoss":{"gracePeriod":"30m","deadline":"1h"}}}}' >/dev/null
 check 'the region is Ready' kubectl wait sovereignregion/france --for=condition=Ready --timeout=60s
 check 'three nodes qualify, three stay outside' becomes sovereignregion/france .status.nodes.qualified 3
 for node in fr-par-1-a fr-par-2-a fr-par-3-a; do
@@ -104,11 +104,9 @@ tell 'before:'
 show_places web
 kubectl label node fr-par-2-a topology.kubernetes.io/zone=de-fra-1 --overwrite >/dev/null
 check 'it is written down as lost' becomes node/fr-par-2-a '.metadata.labels.rempart\.node-restriction\.kubernetes\.io/lost-region' france
-kept_off() { # by a taint during the grace period, and after it because the region's label is gone
-  kubectl get node fr-par-2-a -o json | jq -e 'any(.spec.taints[]?; .key == "rempart.dev/outside" and .effect == "NoSchedule") or
-    .metadata.labels["rempart.node-restriction.kubernetes.io/region"] == null'
-}
-check 'new pods are kept off it' kept_off
+check 'new pods are kept off it' becomes node/fr-par-2-a '.spec.taints[?(@.key=="rempart.dev/outside")].effect' NoSchedule
+tell 'The grace period is cut from 30 minutes to 3 seconds.'
+kubectl patch sovereignregion france --type=merge -p '{"spec":{"hosting":{"onLoss":{"gracePeriod":"3s","deadline":"30s"}}}}' >/dev/null
 check 'the region says why' becomes sovereignregion/france '.status.outside[?(@.node=="fr-par-2-a")].reason' UnknownLocation
 emptied() { # but of what has ended there, as the Job's pod may have
   prints_nothing kubectl get pods -n acme --field-selector="spec.nodeName=fr-par-2-a,$not_ended" -o name

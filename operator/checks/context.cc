@@ -118,7 +118,7 @@ std::optional<WallTime> Context::OperatorSilentSince() const {
 std::string Context::DescribePause() const {
   const auto& pause = region.spec.pause;
   if (!pause) return "";
-  if (now < pause->until)
+  if (now - kOverdueAfter < pause->until)
     return Say("The region is paused until {}: {}.", "La région est en pause jusqu'au {} : {}.",
                FormatTime(pause->until), pause->reason);
   return Say("The region's pause is overdue since {}: run kubectl rempart resume {}.",

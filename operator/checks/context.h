@@ -17,6 +17,9 @@
 
 namespace rempart::checks {
 
+// How long the operator has to remove a pause or an exception that has ended.
+inline constexpr Duration kOverdueAfter = std::chrono::seconds(30);
+
 // The evidence, or the verdict that its absence forces.
 using Required = std::expected<Evidence, Verdict>;
 

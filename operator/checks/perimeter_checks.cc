@@ -14,8 +14,6 @@ namespace rempart::checks {
 namespace {
 
 constexpr std::size_t kMaxNamed = 20;
-// For the operator to remove an exception from the policies.
-constexpr Duration kExceptionGrace = std::chrono::seconds(30);
 
 std::string DescribeControlPlane(const Context& in) {
   std::vector<std::string> outside;
@@ -174,7 +172,7 @@ Verdict PoliciesInPlace(const Context& in) {
   const Required evidence = in.RequireLists({api::kAdmissionPolicies, api::kAdmissionPolicyBindings});
   if (!evidence) return evidence.error();
   for (const auto& [policy, until] : in.facts.exceptions_until)
-    if (api::RegionOfGateObject(policy) == in.status.name && until < in.now - kExceptionGrace)
+    if (api::RegionOfGateObject(policy) == in.status.name && until < in.now - kOverdueAfter)
       return Verdict::Violated(in.Say(
           "An exception ended at {}, but the policy {} still waives its rule. Only the operator removes it.",
           "Une exception a pris fin le {}, mais la politique {} lève encore sa règle. Seul l'opérateur la retire.",

@@ -201,6 +201,16 @@ TEST_F(History, KeepsTheLabelsAndAnnotationsThatAnAdminSet) {
   }
 }
 
+TEST_F(History, APauseIsOverdueOnlyIfTheOperatorDoesNotEndIt) {
+  region()["spec"]["pause"] = {
+      {"since", FormatTime(clock.Now())}, {"until", FormatTime(clock.Now() + 10min)}, {"reason", "fire"}};
+  RunFor(10min);
+  RunFor(1min);  // checked at its end, before the operator has removed it
+  EXPECT_THAT(Entries(), Not(HasSubstr("overdue")));
+  RunFor(1min);
+  EXPECT_THAT(Entries(), HasSubstr("overdue"));
+}
+
 TEST_F(History, ListsPausesExceptionsAndWhatLeftOrWasSwitchedOff) {
   RunFor(10min);
   region()["spec"]["pause"] = {

@@ -92,14 +92,12 @@ Status Switch(const Evaluation& evaluated, kube::Api& api) {
 std::string KeepEnforcement(const Json& region, kube::Api& api) {
   const Json renamed = RenamePluginManager(region);
   if (renamed.is_null()) return {};
-  const Json patch = Json::array(
-      {{{"op", "test"}, {"path", "/metadata/generation"}, {"value", ValueAt(region, {"metadata", "generation"})}},
-       {{"op", "replace"}, {"path", "/metadata/managedFields"}, {"value", renamed}}});
-  const auto reply = api.Patch(api::kRegions, {"", TextOrEmpty(ValueAt(region, {"metadata", "name"}))},
-                               kube::PatchType::kJson, patch.dump(), false, {}, {}, kPluginManagerQuery);
-  return reply ? ""
-               : "warning: Flux would remove spec.enforcement, and an admin must run this command again: " +
-                     reply.error().message + "\n";
+  const Status kept =
+      PatchRegionAt(api, PointerText(region, "/metadata/name"), ValueAt(region, {"metadata", "generation"}),
+                    {{"op", "replace"}, {"path", "/metadata/managedFields"}, {"value", renamed}}, kPluginManagerQuery);
+  return kept ? ""
+              : "warning: Flux would remove spec.enforcement, and an admin must run this command again: " +
+                    kept.error().message + "\n";
 }
 
 bool IsEnforcing(const RegionStatus& status) {
@@ -141,12 +139,24 @@ Result<RegionStatus> AwaitStatus(const std::string& name, Duration timeout, cons
   }
 }
 
-Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer) {
-  const Json patch = Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", region.generation}},
-                                  {{"op", "add"}, {"path", pointer}, {"value", "Enforce"}}});
+Status PatchRegionAt(kube::Api& api, const std::string& name, const Json& generation, const Json& operation,
+                     std::string_view query) {
+  const Json patch =
+      Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", generation}}, operation});
   const auto reply =
-      api.Patch(api::kRegions, region.key, kube::PatchType::kJson, patch.dump(), false, {}, {}, kPluginManagerQuery);
-  return reply ? Status() : Fail(Error(reply.error()));
+      api.Patch(api::kRegions, {"", name}, kube::PatchType::kJson, CompactJson(patch), false, {}, {}, query);
+  if (reply) return {};
+  if (reply.error().kind != ErrorKind::kInvalid) return Fail(reply.error());
+  // The API server answers a failed test with 422, like any invalid patch, and does not say which it was.
+  const auto again = api.Get(api::kRegions, {"", name}, {});
+  const auto region = again ? kube::ParseAnswerJson(again->body) : Fail(again.error());
+  if (!region || ValueAt(*region, {"metadata", "generation"}) == generation) return Fail(reply.error());
+  return Fail(Error::Conflict(fmt::format("the spec of region {} changed while the command ran: run it again", name)));
+}
+
+Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer) {
+  return PatchRegionAt(api, region.key.name, region.generation,
+                       {{"op", "add"}, {"path", pointer}, {"value", "Enforce"}}, kPluginManagerQuery);
 }
 
 CLI::App* AddEnforceCommand(CLI::App& app, EnforceArguments& arguments) {

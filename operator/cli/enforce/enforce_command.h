@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include <vector>
 #include "operator/checks/facts/region_status.h"
@@ -12,6 +13,7 @@
 #include "operator/cli/common/command_result.h"
 #include "operator/cli/common/layout.h"
 #include "src/base/clock.h"
+#include "src/base/json.h"
 #include "src/kube/api.h"
 #include "src/kube/object.h"
 
@@ -49,7 +51,12 @@ Result<EnforceDeps> MakeEnforceDeps(CommandContext& context);
 Result<checks::RegionStatus> AwaitStatus(const std::string& name, Duration timeout, const EnforceDeps& deps,
                                          const std::function<bool(const checks::RegionStatus&)>& done);
 
-// Sets the region's field at this JSON pointer to Enforce. Fails if the spec has changed since `region` was read.
+// Applies one JSON patch operation to a region. Errors: kConflict if its generation is no longer `generation`.
+Status PatchRegionAt(kube::Api& api, const std::string& name, const Json& generation, const Json& operation,
+                     std::string_view query);
+
+// Sets the region's field at this JSON pointer to Enforce. Errors: kConflict if the spec has changed since `region` was
+// read. Do not retry: what was evaluated and confirmed was the earlier spec.
 Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer);
 
 }  // namespace rempart::cli

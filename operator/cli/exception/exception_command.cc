@@ -11,6 +11,7 @@
 #include "operator/checks/context.h"
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
+#include "operator/cli/common/retry_on_conflict.h"
 #include "operator/cli/exception/accepted_finding.h"
 #include "operator/cli/status/status.h"
 #include "operator/perimeter/audit/on_demand.h"
@@ -41,18 +42,16 @@ std::string PointerToException(const Json& region, const std::string& name) {
   return {};
 }
 
-// Fails if the spec has changed since `region` was read. An outdated CRD would drop the field without Strict.
+// Errors: kConflict if the spec has changed since `region` was read. An outdated CRD would drop the field without
+// Strict.
 Status PatchExceptions(const ExceptionArguments& arguments, const Json& region, const Json& operation, kube::Api& api) {
-  const Json patch = Json::array(
-      {{{"op", "test"}, {"path", "/metadata/generation"}, {"value", ValueAt(region, {"metadata", "generation"})}},
-       operation});
-  const auto reply = api.Patch(
-      api::kRegions, {"", arguments.region}, kube::PatchType::kJson, CompactJson(patch), false, {}, {},
+  Status patched = PatchRegionAt(
+      api, arguments.region, ValueAt(region, {"metadata", "generation"}), operation,
       fmt::format("{}&fieldValidation=Strict{}", kPluginManagerQuery, arguments.dry_run ? "&dryRun=All" : ""));
-  if (!reply && reply.error().message.contains("unknown field"))
+  if (!patched && patched.error().message.contains("unknown field"))
     return Fail(
         Error::Invalid("the SovereignRegion CRD is older than this plugin: apply Rempart's current CRDs first"));
-  return reply ? Status() : Fail(reply.error());
+  return patched;
 }
 
 CommandResult AwaitPolicies(const std::string& region, CommandResult done, const EnforceDeps& deps) {
@@ -143,7 +142,7 @@ std::string DescribeAdded(const Json& entry) {
                      workload.empty() ? "namespace " + ns : ns + "/" + workload);
 }
 
-CommandResult AddException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
+Result<CommandResult> AddException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
   if (arguments.rule.empty() == arguments.binding.empty())
     return Unusable("give --rule to waive a rule, or --binding to accept a finding of the checks");
   if (arguments.duration < std::chrono::seconds(1) || arguments.duration > kMaxExceptionLength)
@@ -167,10 +166,11 @@ CommandResult AddException(const ExceptionArguments& arguments, const EnforceDep
   else if (!ValueAt(*region, {"spec", "exceptions"}).is_array())
     operation.update({{"path", "/spec/exceptions"}, {"value", Json::array({Json(entry)})}});
   if (const Status patched = PatchExceptions(arguments, *region, operation, deps.api); !patched)
-    return Unusable(patched.error().message);
+    return Fail(patched.error());
   if (arguments.dry_run)
-    return {"# Dry run: the region is unchanged. In Git, add this to its spec:\n" +
-            manifest::YamlBlock(nlohmann::ordered_json{{"exceptions", nlohmann::ordered_json::array({entry})}}) + "\n"};
+    return CommandResult{
+        "# Dry run: the region is unchanged. In Git, add this to its spec:\n" +
+        manifest::YamlBlock(nlohmann::ordered_json{{"exceptions", nlohmann::ordered_json::array({entry})}}) + "\n"};
   const bool ends_soon = !arguments.binding.empty() && arguments.duration <= std::chrono::days(3);
   return AwaitPolicies(
       arguments.region,
@@ -181,7 +181,7 @@ CommandResult AddException(const ExceptionArguments& arguments, const EnforceDep
       deps);
 }
 
-CommandResult RemoveException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
+Result<CommandResult> RemoveException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
   const auto region = GetRegionObject(deps.api, arguments.region);
   if (!region) return Unusable(region.error().message);
   const std::string pointer = PointerToException(*region, arguments.name);
@@ -190,7 +190,7 @@ CommandResult RemoveException(const ExceptionArguments& arguments, const Enforce
                                 arguments.region, Printable(arguments.name, 100)));
   if (const Status patched = PatchExceptions(arguments, *region, {{"op", "remove"}, {"path", pointer}}, deps.api);
       !patched)
-    return Unusable(patched.error().message);
+    return Fail(patched.error());
   std::string effect;
   for (const RegionStatus::Exception& one : checks::ReadRegionStatus(*region).exceptions)
     if (one.name == arguments.name && !one.binding.empty())
@@ -199,8 +199,8 @@ CommandResult RemoveException(const ExceptionArguments& arguments, const Enforce
       effect = fmt::format("Nothing is evicted, but {} denies creating {} again: {}.\n", one.rule,
                            Counted(one.count, "object"), fmt::join(one.objects, ", "));
   if (arguments.dry_run)
-    return {"Dry run: the region is unchanged. Without the exception:\n" +
-            (effect.empty() ? "No existing object is affected.\n" : effect)};
+    return CommandResult{"Dry run: the region is unchanged. Without the exception:\n" +
+                         (effect.empty() ? "No existing object is affected.\n" : effect)};
   return AwaitPolicies(arguments.region,
                        {fmt::format("Exception {} is removed.\n{}", arguments.name, effect), WarnOfManifest(*region)},
                        deps);
@@ -266,8 +266,11 @@ void AddExceptionCommands(CLI::App& parent, ExceptionArguments& arguments) {
 
 CommandResult RunException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
   using Action = ExceptionArguments::Action;
-  if (arguments.action == Action::kAdd) return AddException(arguments, deps);
-  return arguments.action == Action::kRemove ? RemoveException(arguments, deps) : ListExceptions(arguments, deps);
+  if (arguments.action == Action::kList) return ListExceptions(arguments, deps);
+  const auto result = RetryOnConflict([&] {
+    return arguments.action == Action::kAdd ? AddException(arguments, deps) : RemoveException(arguments, deps);
+  });
+  return result ? *result : Unusable(result.error());
 }
 
 CommandResult RunExceptionCommand(ExceptionArguments arguments, CommandContext& context) {

@@ -2,6 +2,7 @@
 import datetime
 import json
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
 
@@ -153,6 +154,18 @@ def test_exception_is_refused_for_a_mistake(api: Api, site: Site) -> None:
     assert api.send("PATCH", api.path("SovereignRegion", "france"), {"spec": {"exceptions": [entry]}}).denied("spec.exceptions[0].rule")
     assert "rule: RP-301" in site.waive("--rule", "rp-301", "-n", "acme", "--for", "1d", "--dry-run")
     assert "exceptions" not in api.get("SovereignRegion", "france")["spec"]
+
+
+def test_exceptions_are_added_and_removed_at_the_same_time(api: Api, site: Site) -> None:
+    def stored() -> list[str]:
+        return sorted(one["name"] for one in api.get("SovereignRegion", "france")["spec"].get("exceptions", []))
+
+    names = [f"job-{number}" for number in range(6)]
+    with ThreadPoolExecutor(len(names)) as pool:
+        list(pool.map(lambda name: site.waive("--rule", "RP-301", "-n", "waived", "--workload", name, "--name", name, "--for", "30d"), names))
+        assert stored() == names
+        list(pool.map(lambda name: site.cluster.rempart("exception", "remove", "france", name), names))
+        assert not stored()
 
 
 def test_everything_agrees_on_an_exception_until_it_ends(api: Api, site: Site) -> None:

@@ -1,4 +1,5 @@
 """The chart's default RBAC permissions, and a region in its default mode."""
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -40,6 +41,9 @@ def wait_for_results(port: int, what: str, wanted: set[str]) -> str:
 def test_fresh_installation_fires_no_alert(installed: Cluster) -> None:
     port = free_port()
     with start_operator(installed, port, "--leader-elect=true"):
+        # The scrape counts as lasting two hours, so it must not be from the moment before the history's first write.
+        stored = re.compile(r'^rempart_history_timestamp_seconds\{region="france"\} [1-9]', re.MULTILINE)
+        wait_until("a stored history", lambda: stored.search(http_get(port, "/metrics")[1]), retry=NO_ANSWER)
         metrics = wait_for_results(port, "no failing check", {HOLDS, NOT_CONFIGURED})
         assert firing_alerts(metrics, metrics, minutes=120) == set()
         wait_until("a green status", lambda: status_results(installed)[0] == 0)

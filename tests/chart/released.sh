@@ -8,10 +8,11 @@ set -euo pipefail
 
 upgrade() { helm upgrade rempart charts/rempart --namespace rempart-system --reuse-values "$@" >/dev/null; }
 made() { kubectl -n rempart-system get secret rempart-keys-pin rempart-keys-tls -o 'jsonpath={.items[*].data}'; }
-# Changes with each change of a spec, and where an object was recreated.
+# Changes with each change of a spec, and where an object was recreated. Not the generation: a Deployment's also rises
+# with its annotations, and the operator sets one while it moves its own pods.
 parts() {
   kubectl -n rempart-system get deployment/rempart statefulset/rempart-keys \
-    -o 'jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.metadata.generation}{"\n"}{end}'
+    -o 'jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.spec}{"\n"}{end}'
 }
 key_pod() { kubectl -n rempart-system get pod rempart-keys-0 -o 'jsonpath={.metadata.uid} {.metadata.labels.controller-revision-hash}'; }
 fail() {
@@ -43,9 +44,11 @@ kubectl -n rempart-system wait --for=jsonpath='{.status.phase}'=Bound persistent
 secrets=$(made) before=$(parts) pod=$(key_pod)
 [[ $secrets == *'"pin"'*'"tls.key"'* ]] || fail 'a PIN and a certificate are made'
 
+kubectl -n rempart-system annotate deployment/rempart example.org/note=restarts-nothing >/dev/null
 upgrade
 [[ $(made) == "$secrets" ]] || fail 'an upgrade keeps the PIN and the certificate'
-[[ $(parts) == "$before" ]] || fail "an upgrade without a change restarts nothing: $before, then $(parts)"
+[[ $(parts) == "$before" ]] ||
+  fail "an upgrade without a change restarts nothing: $(diff <(tr , '\n' <<<"$before") <(parts | tr , '\n'))"
 echo 'ok    an upgrade keeps what was made, and restarts nothing'
 
 refused=$(helm template rempart charts/rempart --namespace rempart-system --set keys.enabled=true,keys.region=france \

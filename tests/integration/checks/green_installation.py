@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 from lib.api import Object, field
 from lib.chart import NAMESPACE, RBAC_KINDS, render
-from lib.checks import HOLDS, NOT_CONFIGURED, Results, metric_results, report_results, status_results
+from lib.checks import HOLDS, NOT_CONFIGURED, Results, has_stored_history, metric_results, report_results, status_results
 from lib.cluster import Cluster, ClusterClient
 from lib.key_consents import ADMIN, TENANT, Key, grant_roles
 from lib.key_service import KeyService
@@ -139,4 +139,5 @@ def wait_until_green(site: Installation) -> str:
     wait_for_metrics(site, green)
     wait_for_plugin(site.cluster, green, 0)
     site.api.wait_for_condition("SovereignRegion", "france", "ChecksPassed")
+    wait_until("a stored history", lambda: has_stored_history(site.scrape() or ""))
     return wait_for_metrics(site, green)

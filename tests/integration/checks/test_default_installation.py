@@ -1,5 +1,4 @@
 """The chart's default RBAC permissions, and a region in its default mode."""
-import re
 from collections.abc import Iterator
 
 import pytest
@@ -8,7 +7,7 @@ from green_installation import ZONES
 
 from lib.api import condition
 from lib.chart import NAMESPACE, RBAC_KINDS, render
-from lib.checks import HOLDS, NOT_CONFIGURED, VIOLATED, firing_alerts, metric_results, report_results, status_results
+from lib.checks import HOLDS, NOT_CONFIGURED, VIOLATED, firing_alerts, has_stored_history, metric_results, report_results, status_results
 from lib.cluster import Cluster
 from lib.net import NO_ANSWER, free_port, http_get
 from lib.process import Process
@@ -41,9 +40,7 @@ def wait_for_results(port: int, what: str, wanted: set[str]) -> str:
 def test_fresh_installation_fires_no_alert(installed: Cluster) -> None:
     port = free_port()
     with start_operator(installed, port, "--leader-elect=true"):
-        # The scrape counts as lasting two hours, so it must not be from the moment before the history's first write.
-        stored = re.compile(r'^rempart_history_timestamp_seconds\{region="france"\} [1-9]', re.MULTILINE)
-        wait_until("a stored history", lambda: stored.search(http_get(port, "/metrics")[1]), retry=NO_ANSWER)
+        wait_until("a stored history", lambda: has_stored_history(http_get(port, "/metrics")[1]), retry=NO_ANSWER)
         metrics = wait_for_results(port, "no failing check", {HOLDS, NOT_CONFIGURED})
         assert firing_alerts(metrics, metrics, minutes=120) == set()
         wait_until("a green status", lambda: status_results(installed)[0] == 0)

@@ -40,6 +40,11 @@ def metric_results(metrics: str) -> Results:
     return dict(re.findall(r'^rempart_check\{check="([^"]+)",region="france",result="(\w+)"\} 1$', metrics, re.MULTILINE))
 
 
+def has_stored_history(metrics: str) -> bool:
+    """firing_alerts treats a scrape as lasting, so one from before the history's first write would fire its alert."""
+    return bool(re.search(r'^rempart_history_timestamp_seconds\{region="france"\} [1-9]', metrics, re.MULTILINE))
+
+
 @functools.cache
 def _chart(component: str) -> Objects:
     metrics = {"serviceMonitor": ON, "prometheusRule": ON, "kms": {"enabled": component == "kms"}}

@@ -2,9 +2,9 @@
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import yaml
+from attestation_region import install_with_authorities
 
-from lib.api import VERSION, field
+from lib.api import field
 from lib.cluster import Cluster
 
 NAMES = ("host", "auditor", "owner", "insurer")
@@ -13,12 +13,7 @@ NAMES = ("host", "auditor", "owner", "insurer")
 def test_no_signature_is_refused_or_lost(work: Path) -> None:
     with Cluster("attest-conflicts", without=["scheduler"]) as cluster:
         api = cluster.api
-        cluster.install_chart()
-        authorities = [yaml.safe_load(cluster.rempart("keygen", "--name", name, "--out", work / name).stdout)["authorities"][0]
-                       for name in NAMES]
-        hosting = {"locations": [{"region": "fr-par", "zones": ["fr-par-1"], "country": "FR"}],
-                   "attestation": {"required": False, "threshold": len(NAMES), "authorities": authorities}}
-        api.create({"apiVersion": VERSION, "kind": "SovereignRegion", "metadata": {"name": "france"}, "spec": {"country": "FR", "hosting": hosting}})
+        install_with_authorities(cluster, work, NAMES)
         attest = ("attest", "node", "fr-par-1-a", "--country", "FR", "--key")
         with cluster.start_operator(as_chart=True), ThreadPoolExecutor(len(NAMES)) as pool:
             for hours in range(1, 11):

@@ -1,9 +1,9 @@
 """An authority's sustainability figures, from `attest` through the operator to both reports."""
 from pathlib import Path
 
-import yaml
+from attestation_region import install_with_authorities
 
-from lib.api import VERSION, field
+from lib.api import field
 from lib.cluster import Cluster
 from lib.wait import wait_until
 from lib.workloads import pod, pod_spec
@@ -14,12 +14,7 @@ ROW = "<td>Paris, DC3</td><td>Host SAS</td><td>1.25</td><td>80</td><td>2025</td>
 def test_signed_figures_reach_the_reports(work: Path) -> None:
     with Cluster("sustainability", without=["scheduler"]) as cluster:
         api = cluster.api
-        cluster.install_chart()
-        authorities = [yaml.safe_load(cluster.rempart("keygen", "--name", name, "--out", work / name).stdout)["authorities"][0]
-                       for name in ("host", "auditor")]
-        hosting = {"locations": [{"region": "fr-par", "zones": ["fr-par-1", "fr-par-2"], "country": "FR"}],
-                   "attestation": {"required": False, "threshold": 2, "authorities": authorities}}
-        api.create({"apiVersion": VERSION, "kind": "SovereignRegion", "metadata": {"name": "france"}, "spec": {"country": "FR", "hosting": hosting}})
+        install_with_authorities(cluster, work, ("host", "auditor"))
         api.create_namespace("acme", {"rempart.dev/region": "france"})
         api.create(pod("web", pod_spec(nodeName="fr-par-1-a")), "acme")
         attest = ("attest", "node", "fr-par-1-a", "--country", "FR", "--key")

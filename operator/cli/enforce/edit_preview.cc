@@ -9,6 +9,7 @@
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/enforce/impact.h"
 #include "operator/cli/enforce/region_edit.h"
+#include "operator/cli/enforce/region_object.h"
 #include "operator/perimeter/qualification/attestation_check.h"
 #include "operator/perimeter/qualification/mass_loss.h"
 #include "src/base/json_members.h"
@@ -127,8 +128,7 @@ Result<CommandResult> EvaluateEdit(const EnforceArguments& arguments, const Enfo
   if (!live && live.error().kind == ErrorKind::kNotFound) return Fail(live.error());
   perimeter::RegionPtr& region =
       *std::ranges::find(membership->regions, arguments.region, [](const auto& one) { return one->meta.key.name; });
-  const auto reply = deps.api.Get(api::kRegions, {"", arguments.region}, {});
-  const auto stored = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+  const auto stored = GetRegionObject(deps.api, arguments.region);
   if (!stored) return Fail(stored.error());
   const bool enforced = IsInEnforce(*region);
   const auto edit =

@@ -10,6 +10,7 @@
 #include "operator/cli/common/flags.h"
 #include "operator/cli/enforce/edit_preview.h"
 #include "operator/cli/enforce/impact.h"
+#include "operator/cli/enforce/region_object.h"
 #include "operator/cli/status/status.h"
 #include "src/base/json_members.h"
 #include "src/kube/list.h"
@@ -129,29 +130,12 @@ CommandResult AwaitSelfTest(const EnforceArguments& arguments, Duration timeout,
 Result<RegionStatus> AwaitStatus(const std::string& name, Duration timeout, const EnforceDeps& deps,
                                  const std::function<bool(const RegionStatus&)>& done) {
   for (const WallTime deadline = deps.now() + timeout;; deps.pause(kPollInterval)) {
-    const auto reply = deps.api.Get(api::kRegions, {"", name}, {});
+    const auto object = GetRegionObject(deps.api, name);
     const bool last = deps.now() >= deadline;
-    if (!reply && reply.error().kind == ErrorKind::kTransient && !last) continue;
-    if (!reply) return Fail(Error(reply.error()));
-    const auto object = kube::ParseAnswerJson(reply->body);
+    if (!object && object.error().kind == ErrorKind::kTransient && !last) continue;
     if (!object) return Fail(Error(object.error()));
     if (RegionStatus status = ReadStatus(*object, {}); last || done(status)) return status;
   }
-}
-
-Status PatchRegionAt(kube::Api& api, const std::string& name, const Json& generation, const Json& operation,
-                     std::string_view query) {
-  const Json patch =
-      Json::array({{{"op", "test"}, {"path", "/metadata/generation"}, {"value", generation}}, operation});
-  const auto reply =
-      api.Patch(api::kRegions, {"", name}, kube::PatchType::kJson, CompactJson(patch), false, {}, {}, query);
-  if (reply) return {};
-  if (reply.error().kind != ErrorKind::kInvalid) return Fail(reply.error());
-  // The API server answers a failed test with 422, like any invalid patch, and does not say which it was.
-  const auto again = api.Get(api::kRegions, {"", name}, {});
-  const auto region = again ? kube::ParseAnswerJson(again->body) : Fail(again.error());
-  if (!region || ValueAt(*region, {"metadata", "generation"}) == generation) return Fail(reply.error());
-  return Fail(Error::Conflict(fmt::format("the spec of region {} changed while the command ran: run it again", name)));
 }
 
 Status SetEnforce(kube::Api& api, const kube::Meta& region, const std::string& pointer) {
@@ -191,8 +175,7 @@ CommandResult Enforce(const EnforceArguments& arguments, const EnforceDeps& deps
   const auto evaluated = Evaluate(arguments, *timeout, deps);
   if (!evaluated) return Unusable(evaluated.error().message);
   deps.show(evaluated->text);
-  const auto reply = deps.api.Get(api::kRegions, {"", arguments.region}, {});
-  const auto region = reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
+  const auto region = GetRegionObject(deps.api, arguments.region);
   if (!region) return Unusable(region.error().message);
   const auto conflict = FindGitConflict(*region, {{"spec", {{"enforcement", "Enforce"}}}});
   if (arguments.dry_run)

@@ -5,9 +5,8 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <string_view>
-
 #include <vector>
+
 #include "operator/checks/facts/region_status.h"
 #include "operator/cli/common/command_context.h"
 #include "operator/cli/common/command_result.h"
@@ -50,10 +49,6 @@ Result<EnforceDeps> MakeEnforceDeps(CommandContext& context);
 // Returns the last status that was read: one for which `done` holds, or the one at the deadline.
 Result<checks::RegionStatus> AwaitStatus(const std::string& name, Duration timeout, const EnforceDeps& deps,
                                          const std::function<bool(const checks::RegionStatus&)>& done);
-
-// Applies one JSON patch operation to a region. Errors: kConflict if its generation is no longer `generation`.
-Status PatchRegionAt(kube::Api& api, const std::string& name, const Json& generation, const Json& operation,
-                     std::string_view query);
 
 // Sets the region's field at this JSON pointer to Enforce. Errors: kConflict if the spec has changed since `region` was
 // read. Do not retry: what was evaluated and confirmed was the earlier spec.

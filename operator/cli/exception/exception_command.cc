@@ -12,6 +12,7 @@
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
 #include "operator/cli/common/retry_on_conflict.h"
+#include "operator/cli/enforce/region_object.h"
 #include "operator/cli/exception/accepted_finding.h"
 #include "operator/cli/status/status.h"
 #include "operator/perimeter/audit/on_demand.h"
@@ -28,11 +29,6 @@ namespace {
 constexpr std::chrono::days kMaxExceptionLength{366};
 constexpr Duration kOperatorTimeout = std::chrono::seconds(40);
 constexpr Duration kPolicyReload = std::chrono::milliseconds(1500);  // API servers reload their policies each second
-
-Result<Json> GetRegionObject(kube::Api& api, const std::string& name) {
-  const auto reply = api.Get(api::kRegions, {"", name}, {});
-  return reply ? kube::ParseAnswerJson(reply->body) : Fail(reply.error());
-}
 
 // Returns the entry's place in spec.exceptions, as a JSON pointer; "" if there is none of that name.
 std::string PointerToException(const Json& region, const std::string& name) {
@@ -267,10 +263,9 @@ void AddExceptionCommands(CLI::App& parent, ExceptionArguments& arguments) {
 CommandResult RunException(const ExceptionArguments& arguments, const EnforceDeps& deps) {
   using Action = ExceptionArguments::Action;
   if (arguments.action == Action::kList) return ListExceptions(arguments, deps);
-  const auto result = RetryOnConflict([&] {
+  return RunRetryingConflicts([&] {
     return arguments.action == Action::kAdd ? AddException(arguments, deps) : RemoveException(arguments, deps);
   });
-  return result ? *result : Unusable(result.error());
 }
 
 CommandResult RunExceptionCommand(ExceptionArguments arguments, CommandContext& context) {

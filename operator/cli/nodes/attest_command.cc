@@ -211,8 +211,7 @@ CommandResult Attest(const AttestArguments& arguments, const AttestDeps& deps) {
   if (const std::string why = Misuse(arguments); !why.empty()) return Unusable(why);
   const auto key = SigningKey(arguments.key, arguments.passphrase_file, deps.passphrase);
   if (!key) return Unusable(key.error());
-  const auto result = RetryOnConflict([&] { return SignAndApply(arguments, *key, deps); });
-  return result ? *result : Unusable(result.error());
+  return RunRetryingConflicts([&] { return SignAndApply(arguments, *key, deps); });
 }
 
 }  // namespace rempart::cli

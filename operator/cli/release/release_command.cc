@@ -83,8 +83,7 @@ Result<CommandResult> ChangeRollbackExceptions(const ReleaseArguments& arguments
 
 CommandResult GoForward(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   if (arguments.ns.empty()) return Unusable("add -n with the namespace that is to run " + arguments.name);
-  const auto result = RetryOnConflict([&] { return ChangeRollbackExceptions(arguments, deps); });
-  return result ? *result : Unusable(result.error());
+  return RunRetryingConflicts([&] { return ChangeRollbackExceptions(arguments, deps); });
 }
 
 // These fields have no default, so GitOps tools leave them alone unless a manifest has them.

@@ -29,6 +29,10 @@ struct Server final : kube::test::ApiWithoutWatches {
   Result<kube::Reply> Do(const Call& call, std::stop_token) override {
     const std::string path = call.target.substr(0, call.target.find('?'));
     if (forbidden.contains(path)) return Fail(Error::Denied(path + " is forbidden"));
+    if (call.method == "PATCH" && patch_is_invalid) {
+      region()["metadata"]["generation"] = generation_after_patch;
+      return Fail(Error::Invalid("the server rejected our request"));
+    }
     if (call.method == "PATCH") {
       region() = region().patch(Json::parse(call.body));
       region()["status"]["conditions"][1] = {
@@ -46,6 +50,8 @@ struct Server final : kube::test::ApiWithoutWatches {
   std::map<std::string, std::string> discovery;  // by group version: a resource that it serves
   std::set<std::string> forbidden;
   std::string self_test = "True";
+  bool patch_is_invalid = false;
+  int generation_after_patch = 1;  // of an invalid patch; higher if somebody else edited the spec first
 };
 
 class EnforceTest : public ::testing::Test {
@@ -115,6 +121,15 @@ TEST_F(EnforceTest, SwitchesIfTheListIsEmptyButNotInADryRun) {
   EXPECT_EQ(Run(), 0) << said;
   EXPECT_TRUE(Enforces());
   EXPECT_THAT(said, HasSubstr("evaluated 1 object in 1 namespace"));
+}
+
+TEST_F(EnforceTest, SaysThatTheSpecChangedOnlyIfItDid) {
+  server.patch_is_invalid = true;
+  EXPECT_EQ(Run(), 2);
+  EXPECT_THAT(said, AllOf(HasSubstr("the server rejected our request"), Not(HasSubstr("changed"))));
+  server.generation_after_patch = 2;
+  EXPECT_EQ(Run(), 2);
+  EXPECT_THAT(said, HasSubstr("the spec of region france changed while the command ran: run it again"));
 }
 
 TEST_F(EnforceTest, ListsANamespaceLabelThatCouldNotBeAppliedAgain) {

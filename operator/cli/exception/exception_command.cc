@@ -67,14 +67,16 @@ CommandResult AwaitPolicies(const std::string& region, CommandResult done, const
   return done;
 }
 
-// Helm and client-side apply replace the whole list when their manifest changes it.
-std::string WarnOfManifest(const Json& region) {
-  const auto has_list = [](const Json& entry) {
-    return MemberText(entry, "manager") != "rempart-plugin" &&
-           ValueAt(entry, {"fieldsV1", "f:spec"}).contains("f:exceptions");
+// Helm 3 and client-side apply replace the whole list when their manifest changes it. Server-side apply restores only
+// its own entries.
+std::string WarnOfManifest(const Json& region, const std::string& name) {
+  const auto can_undo = [&](const Json& entry) {
+    const Json& owned = ValueAt(entry, {"fieldsV1", "f:spec", "f:exceptions"});
+    if (MemberText(entry, "manager") == "rempart-plugin" || owned.is_null()) return false;
+    return MemberText(entry, "operation") != "Apply" || owned.contains("k:" + CompactJson(Json{{"name", name}}));
   };
   const Json& managers = ValueAt(region, {"metadata", "managedFields"});
-  return std::any_of(managers.begin(), managers.end(), has_list)
+  return std::any_of(managers.begin(), managers.end(), can_undo)
              ? "warning: a manifest also sets spec.exceptions. Make this change there too, or its next apply may undo "
                "it.\n"
              : "";
@@ -172,7 +174,7 @@ Result<CommandResult> AddException(const ExceptionArguments& arguments, const En
       arguments.region,
       {fmt::format("{} until {}.\nTo end it earlier: kubectl rempart exception remove {} {}\n",
                    DescribeAdded(Json(entry)), until, arguments.region, name),
-       WarnOfManifest(*region) +
+       WarnOfManifest(*region, name) +
            (ends_soon ? "warning: it ends within three days, so the check expiry is violated until then.\n" : "")},
       deps);
 }
@@ -197,9 +199,10 @@ Result<CommandResult> RemoveException(const ExceptionArguments& arguments, const
   if (arguments.dry_run)
     return CommandResult{"Dry run: the region is unchanged. Without the exception:\n" +
                          (effect.empty() ? "No existing object is affected.\n" : effect)};
-  return AwaitPolicies(arguments.region,
-                       {fmt::format("Exception {} is removed.\n{}", arguments.name, effect), WarnOfManifest(*region)},
-                       deps);
+  return AwaitPolicies(
+      arguments.region,
+      {fmt::format("Exception {} is removed.\n{}", arguments.name, effect), WarnOfManifest(*region, arguments.name)},
+      deps);
 }
 
 CommandResult ListExceptions(const ExceptionArguments& arguments, const EnforceDeps& deps) {

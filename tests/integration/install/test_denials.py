@@ -168,6 +168,21 @@ def test_exceptions_are_added_and_removed_at_the_same_time(api: Api, site: Site)
         assert not stored()
 
 
+def test_command_warns_only_if_a_manifest_can_undo_it(api: Api, site: Site) -> None:
+    def remove(name: str) -> str:
+        return site.cluster.rempart("exception", "remove", "france", name).output
+
+    add = ("--rule", "RP-301", "-n", "waived", "--workload", "job", "--name", "by-hand", "--for", "30d")
+    until = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=30)).strftime("%Y-%m-%dT%H:%M:%SZ")
+    spec = {"exceptions": [{"name": "in-git", "rule": "RP-302", "namespace": "waived", "reason": "from Git", "until": until}]}
+    api.apply(custom_resource("SovereignRegion", "france", spec), fieldManager="kustomize-controller")
+    assert "may undo" not in site.waive(*add) + remove("by-hand")
+    assert "may undo" in remove("in-git")
+    api.patch("SovereignRegion", "france", {"spec": spec})  # like Helm 3, which replaces the whole list
+    assert "may undo" in site.waive(*add)
+    api.patch("SovereignRegion", "france", {"spec": {"exceptions": None}})
+
+
 def test_everything_agrees_on_an_exception_until_it_ends(api: Api, site: Site) -> None:
     def check(name: str) -> int:
         manifest = json.dumps(workload("Deployment", name, pod_spec(FOREIGN)))

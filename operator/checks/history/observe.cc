@@ -2,17 +2,29 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <utility>
+#include <vector>
 
 #include "src/base/printable.h"
 
 namespace rempart::history {
 namespace {
 
+constexpr std::size_t kMaxBytes = 400;
+
 // Keys are compared with those that were read back, so their text must be as the reader leaves it.
-std::string Stored(std::string_view text) {
-  constexpr std::size_t kMaxBytes = 400;
-  return Printable(Printable(text, kMaxBytes), 2 * kMaxBytes);
+std::string Stored(std::string_view text) { return Printable(Printable(text, kMaxBytes), 2 * kMaxBytes); }
+
+// Names the findings that fit into a stored message, and counts the others.
+std::string JoinFindings(const checks::Context& in, const std::vector<std::string_view>& texts) {
+  constexpr std::size_t kMaxNamedBytes = kMaxBytes - 30;
+  std::string message = Printable(texts.front(), texts.size() == 1 ? kMaxBytes : kMaxNamedBytes);
+  std::size_t named = 1;
+  for (; named < texts.size() && message.size() + texts[named].size() + 2 <= kMaxNamedBytes; ++named)
+    message.append(message.ends_with('.') ? " " : "; ").append(texts[named]);
+  return named == texts.size() ? message
+                               : in.Say("{} (and {} more)", "{} (et {} de plus)", message, texts.size() - named);
 }
 
 // Records the findings of each namespace, then evaluates the check without those namespaces, until none is left.
@@ -25,6 +37,7 @@ void AddCheck(const checks::Context& in, const checks::CheckVerdict& one, Observ
   checks::Verdict verdict = one.verdict;
   while (!verdict.findings().empty()) {
     const std::size_t ignored = others.ignored.size();
+    std::map<SpanKey, std::vector<std::string_view>> texts;
     for (const checks::TenantFinding& finding : verdict.findings()) {
       // A tenant can invent any number of objects, so their names are not part of the key.
       const SpanKey key{observation.region,
@@ -33,9 +46,10 @@ void AddCheck(const checks::Context& in, const checks::CheckVerdict& one, Observ
                         std::string(NameOf(verdict.result())),
                         Stored(finding.ns),
                         id == "rules" ? finding.rule : ""};
-      observation.spans.try_emplace(key, note(verdict, finding.text));
+      texts[key].push_back(finding.text);
       others.ignored.insert(finding.ns);
     }
+    for (const auto& [key, found] : texts) observation.spans.try_emplace(key, note(verdict, JoinFindings(in, found)));
     if (others.ignored.size() == ignored) break;
     verdict = one.check->evaluate(others);
   }

@@ -65,6 +65,18 @@ std::vector<Period> Flatten(const std::vector<Layer>& layers, WallTime since, Wa
   return periods;
 }
 
+// The operator stores a change at once, so the newest result often starts just where the observed time ends. It gets a
+// period without a length. Else the result before it would pass for the current one.
+void AddLastMoment(const std::vector<Layer>& layers, std::vector<Period>& periods) {
+  if (periods.empty()) return;
+  const WallTime last = periods.back().end;
+  const Layer* top = nullptr;
+  for (const Layer& one : layers)
+    if (one.period.start <= last && last < one.period.end && (top == nullptr || one.rank > top->rank)) top = &one;
+  if (top != nullptr && top->period.state != periods.back().state)
+    periods.push_back({last, last, top->period.state, top->period.intermittent});
+}
+
 std::string JoinSentences(const std::string& first, const std::string& second) {
   if (first.empty() || second.empty()) return first + second;
   return first + (first.ends_with('.') ? " " : ". ") + second;
@@ -92,7 +104,9 @@ class TimelineBuilder {
       if (!IsShown(check.id)) continue;
       std::vector<Layer>& layers = layers_[std::string(check.id)];
       layers.insert(layers.end(), everywhere_.begin(), everywhere_.end());
-      timeline_.checks.emplace(check.id, Flatten(layers, timeline_.since, timeline_.until));
+      std::vector<Period> periods = Flatten(layers, timeline_.since, timeline_.until);
+      if (timeline_.until < query_.until) AddLastMoment(layers, periods);
+      timeline_.checks.emplace(check.id, std::move(periods));
     }
     std::ranges::stable_sort(timeline_.events, std::greater<>(), &Event::start);
     return std::move(timeline_);

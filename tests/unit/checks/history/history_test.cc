@@ -165,6 +165,37 @@ TEST_F(History, ATenantsOwnOpenBindingHidesNoneThatReachesAllTenants) {
               ::testing::AllOf(HasSubstr("acme/share"), HasSubstr("ClusterRoleBinding ci")));
 }
 
+TEST_F(History, NamesEachFindingOfANamespaceAndCountsThoseThatDoNotFit) {
+  std::vector<access::RbacBinding> bindings;
+  const auto open_through = [&](const std::string& name) {
+    bindings.push_back({"acme", name, "ClusterRole", "secrets", {{"Group", "", "system:authenticated"}}});
+    facts.rbac = checks::sound_cluster::Rbac(bindings);
+  };
+  open_through("first");
+  RunFor(10min);
+  open_through("second");
+  RunFor(10min);
+  EXPECT_THAT(Events("acme"), ElementsAre("Violation acme 0-10", "Violation acme 10-"));
+  EXPECT_THAT(Report("acme").events.front().message,
+              ::testing::AllOf(HasSubstr("acme/first"), HasSubstr("acme/second"), Not(HasSubstr("more"))));
+  for (int i = 0; i < 100; ++i) open_through(fmt::format("third-{}", i));
+  RunFor(10min);
+  EXPECT_THAT(Report("acme").events.front().message, ::testing::ContainsRegex("\\(and 9[0-9] more\\)"));
+  EXPECT_THAT(Events("globex"), IsEmpty());
+}
+
+TEST_F(History, TheLastResultIsTheOneThatWasJustStored) {
+  RunFor(10min);
+  facts.pods_outside = {{"acme", 1}};
+  RunFor(1s);
+  EXPECT_THAT(States("placement", "acme"), ElementsAre("Holds", "Violated"));
+  EXPECT_THAT(States("placement", "globex"), ElementsAre("Holds"));
+  RunFor(10min);
+  facts.pods_outside.clear();
+  RunFor(1s);
+  EXPECT_THAT(States("placement", "acme"), ElementsAre("Holds", "Violated", "Holds"));
+}
+
 TEST_F(History, AnotherCountIsTheSameViolation) {
   for (const std::int64_t pods : {12, 2, 1}) {
     facts.pods_outside = {{"acme", pods}};

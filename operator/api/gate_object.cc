@@ -41,6 +41,10 @@ std::string_view RegionOfGateObject(std::string_view name) {
   return dot == std::string_view::npos ? std::string_view() : name.substr(0, dot);
 }
 
+bool IsMarkerName(std::string_view name) {
+  return name.ends_with(kSuffix) && name.substr(0, name.size() - kSuffix.size()).ends_with(kMarkerGate);
+}
+
 Result<GateObject> DecodeGateObject(GateKind kind, kube::View object) {
   auto meta = kube::DecodeMeta(object);
   if (!meta) return Fail(std::move(meta).error().While(fmt::format("decode {}", ResourceOf(kind).kind)));
@@ -59,6 +63,7 @@ Result<GateObject> DecodeGateObject(GateKind kind, kube::View object) {
   gate.has_waves = kind == GateKind::kParameters && object["spec"]["restricted"].exists();
   if (const auto until = ParseTime(object["metadata"]["annotations"][kExceptionsUntilAnnotation].Str()))
     gate.exceptions_until = *until;
+  gate.marker = object["metadata"]["annotations"][kMarkerAnnotation].Str();
   return gate;
 }
 

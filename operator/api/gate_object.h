@@ -26,6 +26,9 @@ const kube::Resource& ResourceOf(GateKind kind);
 // have the garbage collector delete them while the region is still in use.
 inline constexpr std::string_view kRegionUidAnnotation = "rempart.dev/region-uid";
 
+// The gates of marker policies end in this word, and their annotation has their state. See rules/markers.h.
+inline constexpr std::string_view kMarkerGate = "marker", kMarkerAnnotation = "rempart.dev/marker";
+
 struct GateObject {
   kube::Meta meta;
   GateKind kind = GateKind::kParameters;
@@ -34,6 +37,7 @@ struct GateObject {
   bool has_waves = false;  // parameters: spec.restricted is stored, which an outdated CRD prunes
   bool managed = false;    // it has kRegionUidAnnotation, so the operator deletes it with its region
   std::optional<WallTime> exceptions_until{};  // see kExceptionsUntilAnnotation
+  std::string marker{};                        // kMarkerAnnotation
 
   bool IsParametersOrCopy() const { return meta.key.name == region; }
 };
@@ -42,6 +46,8 @@ struct GateObject {
 std::string GateObjectName(std::string_view region, std::string_view gate);
 // The region of a policy's or a binding's name; "" for a name that is none of ours.
 std::string_view RegionOfGateObject(std::string_view name);
+// Whether the name is that of a marker policy or its binding. These enforce nothing.
+bool IsMarkerName(std::string_view name);
 // What the binding with a copy of the region's parameters names as its policy. No such policy exists.
 inline std::string ParameterCopyPolicyName(std::string_view region) { return GateObjectName(region, "parameters"); }
 

@@ -19,6 +19,7 @@ struct ReleaseAdmission {
   Links waves;                        // namespace -> its wave of each airlock
   Links running;                      // namespace -> restricted releases whose pods controllers may replace there
   Links channels;                     // channel -> the repositories whose images the operator writes into workloads
+  bool operator==(const ReleaseAdmission&) const = default;
 };
 
 }  // namespace rempart::api

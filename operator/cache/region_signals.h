@@ -25,6 +25,7 @@ struct RegionSignals {
   RegionTopic has_nodes;  // its first node qualifies, or its last one is lost
   RegionTopic leaving;    // it is being deleted, and has gone out of use, or is in use again
   RegionTopic releases;   // the set of admitted images changed
+  RegionTopic loaded;     // the API server has loaded other admission policies or parameters
   RegionTopic balancers;  // a Service of type LoadBalancer was added or removed, in any namespace
   RegionTopic findings;   // its status needs an update: admission policies, an audit, or a failed write
 };

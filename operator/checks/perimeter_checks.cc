@@ -180,7 +180,9 @@ Verdict PoliciesInPlace(const Context& in) {
   if (!in.status.current || !tested || tested->reason == "Pending")
     return Verdict::Unknown(in.Say("The self-test has not run yet.", "L'autotest n'a pas encore eu lieu."))
         .Because(in.status.current && in.status.ready && in.status.ready->reason == "GateNotProven" ? "" : "region");
-  const auto is_ours = [&](const std::string& name) { return api::RegionOfGateObject(name) == in.status.name; };
+  const auto is_ours = [&](const std::string& name) {
+    return api::RegionOfGateObject(name) == in.status.name && !api::IsMarkerName(name);
+  };
   std::vector<std::string> unpaired;
   std::ranges::set_symmetric_difference(in.facts.policies, in.facts.policy_bindings, std::back_inserter(unpaired));
   std::erase_if(unpaired, [&](const std::string& name) { return !is_ours(name); });

@@ -31,6 +31,8 @@ Policy DenyDeletions(const std::string& name, const api::SovereignRegion& region
   Json spec = {{"failurePolicy", "Fail"},
                {"variables", Json::array({{{"name", "old"}, {"expression", "dyn(oldObject)"}},
                                           {{"name", "allowed"}, {"expression", allowed}}})}};
+  // Each rule matches all versions, so the API server need not look for equivalent ones on every request.
+  spec["matchConstraints"]["matchPolicy"] = "Exact";
   for (const auto& [group, resource, condition, harm] : all) {
     spec["matchConstraints"]["resourceRules"].push_back({{"apiGroups", Json::array({group})},
                                                          {"apiVersions", Json::array({"*"})},

@@ -20,7 +20,7 @@ struct Exchange {
   bool watch = false;
   bool write = false;    // anything but GET, leases apart
   int number = 0;        // of this exchange, from 1
-  int write_number = 0;  // of this write, from 1; 0 for reads
+  int write_number = 0;  // of this write, from 1; 0 for reads and dry runs
 };
 
 struct Fault {

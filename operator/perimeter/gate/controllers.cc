@@ -17,7 +17,7 @@ namespace {
 using cache::Changed;
 
 // A region's admission policies depend on its spec, nodes and namespaces. Edits to the policies are reverted.
-void EnqueuePoliciesOnChange(cache::Caches& caches, const kube::Waker& gate) {
+void EnqueuePoliciesOnChange(cache::Caches& caches, const kube::Waker& gate, const kube::Waker& marker) {
   cache::OnRegionTerms(caches, [gate](const std::string& region) { gate.Now({"", region}); });
   cache::OnNode(caches, [&caches, gate](const cache::NodePtr& before, const cache::NodePtr& after) {
     const std::string was = before ? before->region_label : "", is = after ? after->region_label : "";
@@ -39,10 +39,15 @@ void EnqueuePoliciesOnChange(cache::Caches& caches, const kube::Waker& gate) {
     for (const auto& region : caches.regions.List()) gate.Now(region->meta.key);
   });
   for (auto& objects : caches.gate) {
-    objects->AddListener([&caches, gate](const auto& before, const auto& after) {
+    objects->AddListener([&caches, gate, marker](const auto& before, const auto& after) {
+      const api::GateObject& object = Changed(before, after);
+      if (object.meta.key.name == rules::MarkerName(object.region, rules::Marker::kValidating)) {
+        marker.Now({"", object.region});
+        if (before) return;  // a new one may have to be deleted with its region
+      }
       // Mostly our own write of the parameters, which must not start the next while nodes keep changing.
       const bool rewritten = before && after && after->IsParametersOrCopy();
-      gate.After(rewritten ? cache::ParametersDelay(caches) : Duration::zero(), {"", Changed(before, after).region});
+      gate.After(rewritten ? cache::ParametersDelay(caches) : Duration::zero(), {"", object.region});
     });
   }
 }
@@ -84,9 +89,17 @@ GateControllers::GateControllers(const cache::Services& services, OperatorIdenti
                  [&signals = services.signals](const std::string& region) { signals.findings.Notify(region); }),
       // A dry run writes no admission policies to test.
       wake_self_test_(services.AddController("self_test", self_test_, {.dry_runs = false})),
+      markers_(services.caches, services.api, services.clock, proofs_, failures_,
+               [this](const std::string& region) {
+                 wake_self_test_.Now({"", region});
+                 services_.signals.findings.Notify(region);
+                 services_.signals.loaded.Notify(region);
+               }),
+      wake_marker_(services.AddController("marker", markers_, {.dry_runs = false})),
       gates_(services.caches, services.api, services.events, services.clock, services.metrics, identity_, proofs_,
              listed_nodes_, failures_,
              [this](const std::string& region) {
+               wake_marker_.Now({"", region});
                wake_self_test_.Now({"", region});
              }),
       guards_(services.caches, services.api, services.events, services.clock, services.metrics, identity_, failures_) {
@@ -94,7 +107,7 @@ GateControllers::GateControllers(const cache::Services& services, OperatorIdenti
   services.watches.Add(api::kNetworkPolicies, services.caches.network_guards,
                        {.field_selector = "metadata.name=" + std::string(api::kDefaultDenyName)});
   const kube::Waker gate = services.AddController("gate", gates_);
-  EnqueuePoliciesOnChange(services.caches, gate);
+  EnqueuePoliciesOnChange(services.caches, gate, wake_marker_);
   services.signals.releases.AddListener([gate](const std::string& region) { gate.Now({"", region}); });
   services.signals.balancers.AddListener([gate](const std::string& region) { gate.Now({"", region}); });
   EnqueueSelfTestsOnChange(services.caches, wake_self_test_);

@@ -1,5 +1,5 @@
-// Three controllers and their event handlers: a region's admission policies (gate), a namespace's guards (guard), and
-// the test that the policies are enforced (self_test).
+// Four controllers and their event handlers: a region's admission policies (gate), a namespace's guards (guard), the
+// wait until the API server has loaded the policies (marker), and the test that they are enforced (self_test).
 #pragma once
 
 #include <functional>
@@ -13,6 +13,7 @@
 #include "operator/perimeter/gate/gate_proof.h"
 #include "operator/perimeter/gate/gate_reconciler.h"
 #include "operator/perimeter/gate/guard_reconciler.h"
+#include "operator/perimeter/gate/marker_reconciler.h"
 #include "operator/perimeter/gate/operator_identity.h"
 #include "operator/perimeter/gate/self_test.h"
 #include "operator/perimeter/gate/write_failures.h"
@@ -56,6 +57,8 @@ class GateControllers {
   AuditSummaries audits_;
   SelfTest self_test_;
   const kube::Waker wake_self_test_;
+  MarkerReconciler markers_;
+  const kube::Waker wake_marker_;
   GateReconciler gates_;
   GuardReconciler guards_;
 };

@@ -2,13 +2,16 @@
 // written, and which are no longer wanted. Pure; any thread.
 #pragma once
 
+#include <array>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "operator/api/gate_object.h"
+#include "operator/perimeter/gate/policy_state.h"
 #include "operator/perimeter/qualification/qualification.h"
 #include "operator/rules/policies.h"
 
@@ -21,6 +24,7 @@ using GateObjectPtr = std::shared_ptr<const api::GateObject>;
 struct GateMemory {
   struct Written {
     std::string wanted_digest, stored_digest;
+    kube::Meta stored{};
   };
   std::map<std::pair<api::GateKind, std::string>, Written> written;  // by kind and name
 };
@@ -48,12 +52,28 @@ struct GatePlan {
     bool restored = false;             // it was edited or deleted by hand
     std::vector<std::string> needs{};  // names of earlier writes; if one of them fails, this one must be left out
   };
-  std::vector<Write> writes;  // parameters, then policies, then bindings; but each after what it needs
+  // The parameters, then placement, then the other policies. Each has its binding next, and follows what it needs.
+  std::vector<Write> writes;
   std::vector<GateObjectPtr> removes;
 };
 
+struct WantedObject {
+  api::GateKind kind;
+  std::string name;
+  Json object;
+};
+// Returns a validating or mutating policy, and then its binding.
+std::array<WantedObject, 2> ObjectsOf(rules::Policy policy);
+
+// None if `objects` has it as it was last written.
+std::optional<GatePlan::Write> PlanWrite(WantedObject wanted, const std::vector<GateObjectPtr>& objects,
+                                         const GateMemory& memory);
+
 // A region whose spec cannot be used changes nothing: a typo of an admin must not open the gate.
 GatePlan PlanGate(const GateObservation& observed, const GateMemory& memory, const rules::PolicyContext& context);
+
+// Returns what is stored after a plan whose parameters were written. `whole`: its policies were too.
+PolicyState StoredStateOf(GateObservation observed, const GateMemory& memory, bool whole);
 
 // Returns which objects to delete when their region is deleted and no longer in use, in order.
 std::vector<GateObjectPtr> PlanRemoval(std::vector<GateObjectPtr> objects, bool keep_key_protection);

@@ -11,15 +11,38 @@ void GateProofs::NoteWrite(const std::string& region, MonoTime at) {
   written->at = at;
 }
 
-bool GateProofs::NoteCarriedOut(const std::string& region, const std::string& uid, std::int64_t generation,
-                                MonoTime now) {
+bool GateProofs::NoteStored(const std::string& region, PolicyState state) {
   std::scoped_lock lock(mutex_);
-  auto& written = entries_[region].written;
-  if (!written) written.emplace().at = now;
-  if (written->uid == uid && written->generation == generation) return false;
-  written->uid = uid;
-  written->generation = generation;
+  Entry& entry = entries_[region];
+  if (!entry.written) entry.written.emplace();
+  if (entry.stored && *entry.stored == state) return false;
+  if (entry.stored && entry.stored->uid != state.uid) entry.loaded = {};
+  entry.stored = std::make_shared<const PolicyState>(std::move(state));
   return true;
+}
+
+PolicyStatePtr GateProofs::Stored(const std::string& region) const {
+  std::scoped_lock lock(mutex_);
+  const auto entry = entries_.find(region);
+  return entry == entries_.end() ? nullptr : entry->second.stored;
+}
+
+void GateProofs::NoteLoaded(const std::string& region, const PolicyStatePtr& state, WallTime now) {
+  std::scoped_lock lock(mutex_);
+  const auto found = entries_.find(region);
+  if (found == entries_.end() || !found->second.stored || found->second.stored->uid != state->uid) return;
+  Entry& entry = found->second;
+  entry.loaded.state = state;
+  if (state->generation == 0 || state->generation == entry.loaded.generation) return;
+  entry.loaded.generation = entry.written->generation = state->generation;
+  entry.loaded.since = now;
+  entry.written->uid = state->uid;
+}
+
+LoadedPolicies GateProofs::Loaded(const std::string& region) const {
+  std::scoped_lock lock(mutex_);
+  const auto entry = entries_.find(region);
+  return entry == entries_.end() ? LoadedPolicies() : entry->second.loaded;
 }
 
 std::optional<GateWritten> GateProofs::Written(const std::string& region) const {
@@ -47,7 +70,8 @@ void GateProofs::ForgetProof(const std::string& region) {
 
 void GateProofs::ForgetWritten(const std::string& region) {
   std::scoped_lock lock(mutex_);
-  if (const auto entry = entries_.find(region); entry != entries_.end()) entry->second.written.reset();
+  if (const auto entry = entries_.find(region); entry != entries_.end())
+    entry->second = {.proof = std::move(entry->second.proof)};
   DropEmpty(region);
 }
 

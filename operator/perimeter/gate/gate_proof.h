@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "operator/perimeter/gate/policy_state.h"
 #include "src/base/clock.h"
 
 namespace rempart::perimeter {
@@ -44,7 +45,7 @@ struct GateProof {
 
 // What the gate's objects are.
 struct GateWritten {
-  std::string uid;              // of the region whose spec was carried out last, the whole of it; "" for none
+  std::string uid;              // of the region whose whole spec the API server loaded last; "" for none
   std::int64_t generation = 0;  // the same
   MonoTime at{};                // since when they are as they are; the API server's own caches take a moment to follow
   bool operator==(const GateWritten&) const = default;
@@ -55,9 +56,12 @@ class GateProofs {
  public:
   // Some of the gate's objects were written or deleted.
   void NoteWrite(const std::string& region, MonoTime at);
-  // All that the spec of this uid and generation asks for is there, whether anything had to be written for it or not.
-  // True where it was another's until now.
-  bool NoteCarriedOut(const std::string& region, const std::string& uid, std::int64_t generation, MonoTime now);
+  // Returns whether it differs from the state that was stored before.
+  bool NoteStored(const std::string& region, PolicyState state);
+  PolicyStatePtr Stored(const std::string& region) const;
+  // The API server answers by this state, which Stored gave. Ignored if the region was forgotten since.
+  void NoteLoaded(const std::string& region, const PolicyStatePtr& state, WallTime now);
+  LoadedPolicies Loaded(const std::string& region) const;
   std::optional<GateWritten> Written(const std::string& region) const;
   void Put(const std::string& region, GateProof proof);
   std::optional<GateProof> Get(const std::string& region) const;
@@ -66,6 +70,8 @@ class GateProofs {
 
  private:
   struct Entry {
+    PolicyStatePtr stored;
+    LoadedPolicies loaded;
     std::optional<GateWritten> written;
     std::optional<GateProof> proof;
   };

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "operator/perimeter/gate/gate_store.h"
 #include "operator/perimeter/gate/namespaces.h"
 #include "operator/rules/merged_rules.h"
 #include "operator/rules/pause_policies.h"
@@ -16,19 +17,14 @@
 namespace rempart::perimeter {
 namespace {
 
-// What the API server refuses for what it is says nothing of the others. But a gate that enforces refuses everything
-// while it has no parameters to look things up in.
+// Each takes as long as a request may. After so many in a row, the API server is taken to be unavailable.
+constexpr int kMaxUnansweredWrites = 3;
+
+// One policy's failure says nothing of the others. But a policy that enforces denies everything without its parameters.
 bool EndsWriting(const GatePlan::Write& write, const Error& error, const GateObservation& observed) {
   if (write.name == observed.region->meta.key.name && write.create && !observed.paused) return true;
   if (rules::IsPausePolicy(write.name)) return true;  // without it, a pause would lift placement too
-  return error.kind != ErrorKind::kInvalid && error.kind != ErrorKind::kDenied && error.kind != ErrorKind::kNotFound &&
-         error.kind != ErrorKind::kConflict;
-}
-
-Result<api::GateObject> Decode(api::GateKind kind, const std::string& body) {
-  const auto view = kube::ParseOnThread(body);
-  if (!view) return Fail(Error(view.error()).While("read the answer"));
-  return api::DecodeGateObject(kind, *view);
+  return error.kind == ErrorKind::kCancelled;
 }
 
 std::vector<std::string> CordonedNodesOf(const api::SovereignRegion& region, const cache::Caches& caches) {
@@ -62,7 +58,7 @@ void ForgetUnusedTokenPolicy(const api::SovereignRegion& region, GateMemory& mem
 GateReconciler::GateReconciler(cache::Caches& caches, kube::Api& api, kube::EventRecorder& events, Clock& clock,
                                Metrics& metrics, OperatorIdentity& identity, GateProofs& proofs,
                                ListedNodes& listed_nodes, WriteFailures& failures,
-                               std::function<void(const std::string& region)> wake_self_test)
+                               std::function<void(const std::string& region)> on_stored)
     : caches_(caches),
       api_(api),
       events_(events),
@@ -71,7 +67,7 @@ GateReconciler::GateReconciler(cache::Caches& caches, kube::Api& api, kube::Even
       proofs_(proofs),
       listed_nodes_(listed_nodes),
       failures_(failures),
-      wake_self_test_(std::move(wake_self_test)) {
+      on_stored_(std::move(on_stored)) {
   restored_ = metrics.GetCounter(
       "rempart_policies_restored_total",
       "Admission policies, bindings and parameters that were edited or deleted by hand and restored.");
@@ -85,7 +81,7 @@ Result<kube::Outcome> GateReconciler::RemoveAll(kube::ReconcileContext& context)
   proofs_.ForgetWritten(context.key().name);
   listed_nodes_.Forget(context.key().name);
   failures_.NoteGate(context.key().name, {}, clock_.Mono());
-  wake_self_test_(context.key().name);
+  on_stored_(context.key().name);
   GateMemory unused;
   for (const auto& object : PlanRemoval(caches_.GateOf(context.key().name), keep_key_protection_))
     if (auto removed = Remove(*object, unused, context); !removed) return Fail(std::move(removed.error()));
@@ -122,6 +118,7 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
   Status done;  // the first error
   bool changed = false, ended = false;
   std::set<std::string> failed;  // names
+  int unanswered = 0;
   for (const auto& write : plan.writes) {
     if (std::ranges::any_of(write.needs, [&](const std::string& one) { return failed.contains(one); })) {
       failed.insert(write.name);
@@ -129,9 +126,10 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
     }
     auto written = Write(*region, write, memory, context);
     changed = changed || written;
+    unanswered = !written && written.error().kind == ErrorKind::kTransient ? unanswered + 1 : 0;
     if (written) continue;
     failed.insert(write.name);
-    ended = EndsWriting(write, written.error(), observed);
+    ended = unanswered == kMaxUnansweredWrites || EndsWriting(write, written.error(), observed);
     if (done) done = std::move(written);
     if (ended) break;
   }
@@ -144,12 +142,14 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
     if (!removed && done) done = std::move(removed);
   }
   const MonoTime now = clock_.Mono();
-  // The parameters and their copy are written first, so no other failure skips them.
-  if (!failed.contains(name)) listed_nodes_.Note(name, observed.qualified_nodes, now);
   if (changed) proofs_.NoteWrite(name, now);
-  if (done && proofs_.NoteCarriedOut(name, region->meta.uid, region->meta.generation, now)) changed = true;
+  // The parameters and their copy are written first, so no other failure skips them.
+  if (!failed.contains(name)) {
+    listed_nodes_.Note(name, observed.qualified_nodes, now);
+    changed = proofs_.NoteStored(name, StoredStateOf(std::move(observed), memory, done.has_value())) || changed;
+  }
   failures_.NoteGate(name, done, now);
-  if (changed) wake_self_test_(name);
+  if (changed) on_stored_(name);
   if (!done) return Fail(std::move(done.error()));
   const auto end = api::FirstEnd(policy_context->rules.exceptions);
   if (!pruned && !end) return kube::Outcome::AwaitChange();
@@ -161,13 +161,8 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
 Status GateReconciler::Write(const api::SovereignRegion& region, const GatePlan::Write& write, GateMemory& memory,
                              kube::ReconcileContext& context) {
   const kube::Resource& resource = api::ResourceOf(write.kind);
-  auto reply = write.create ? api_.Create(resource, "", write.body, context.stop())
-                            : api_.Replace(resource, {"", write.name}, write.body, context.stop());
-  if (!reply) return Fail(std::move(reply.error()));
-  auto stored = Decode(write.kind, reply->body);
-  if (!stored) return Fail(std::move(stored.error()));
-  context.Wrote(caches_.Gate(write.kind), stored->meta.resource_version);
-  memory.written[{write.kind, write.name}] = {write.wanted_digest, stored->digest};
+  const auto stored = StoreGateObject(api_, caches_, write, memory, context);
+  if (!stored) return Fail(stored.error());
   if (!write.restored) {
     log::Info("admission policy object applied", {{"kind", resource.kind}, {"name", write.name}});
     return {};

@@ -25,10 +25,10 @@ namespace rempart::perimeter {
 // Thread-safe: one key is never on two threads, what is shared between keys is locked.
 class GateReconciler {
  public:
-  // `wake_self_test`: called for a region whose gate was written, or now is what another spec of it asks for.
+  // `on_stored`: called for a region whose gate was written, or now is what another spec of it asks for.
   GateReconciler(cache::Caches& caches, kube::Api& api, kube::EventRecorder& events, Clock& clock, Metrics& metrics,
                  OperatorIdentity& identity, GateProofs& proofs, ListedNodes& listed_nodes, WriteFailures& failures,
-                 std::function<void(const std::string& region)> wake_self_test);
+                 std::function<void(const std::string& region)> on_stored);
   // Before the first Reconcile. `released`: where the images of a region's releases may run.
   void SetReleaseSource(std::function<api::ReleaseAdmission(const std::string& region)> released) {
     released_ = std::move(released);
@@ -54,7 +54,7 @@ class GateReconciler {
   GateProofs& proofs_;
   ListedNodes& listed_nodes_;
   WriteFailures& failures_;
-  const std::function<void(const std::string& region)> wake_self_test_;
+  const std::function<void(const std::string& region)> on_stored_;
   std::function<api::ReleaseAdmission(const std::string& region)> released_;
   bool keep_key_protection_ = false;
   Counter restored_;

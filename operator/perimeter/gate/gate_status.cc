@@ -22,6 +22,7 @@ using State = GateView::State;
 constexpr std::size_t kProblemsNamed = 5;
 constexpr std::size_t kSaidBytes = 200;  // of what the server said
 constexpr std::size_t kRefusalBytes = 300;
+constexpr Duration kLagPoll = std::chrono::seconds(5);  // no event ends the wait for labels, see kLabelsFollow
 
 GateView NothingToProve(std::string reason, std::string message) {
   return {.self_tested = {"SelfTested", "Unknown", std::move(reason), std::move(message)}};
@@ -196,10 +197,8 @@ GateView ViewMode(const api::SovereignRegion& region, const std::optional<GatePr
                                            "spec.enforcement est {} : rien n'est refusé", mode));
 }
 
-}  // namespace
-
-GateView ViewGate(const api::SovereignRegion& region, const std::optional<GateProof>& proof,
-                  const std::string& unwritten, const Json& before, WallTime now) {
+GateView ViewProof(const api::SovereignRegion& region, const std::optional<GateProof>& proof,
+                   const std::string& unwritten, const Json& before, WallTime now) {
   const RegionRules::Enforcement mode = region.rules.enforcement;
   const Language language = region.rules.language;
   if (!unwritten.empty()) return NotWritten(region, proof, unwritten);
@@ -235,6 +234,18 @@ GateView ViewGate(const api::SovereignRegion& region, const std::optional<GatePr
   }
   view.status = StatusOf(*proof);
   return view;
+}
+
+}  // namespace
+
+GateView ViewGate(const api::SovereignRegion& region, const std::optional<GateProof>& proof,
+                  const std::string& unwritten, const Json& before, WallTime now, const std::string& lag) {
+  GateView view = ViewProof(region, proof, unwritten, before, now);
+  if (lag.empty() || view.state == State::kFailed || view.state == State::kPending) return view;
+  GateView pending = Pending(lag);
+  pending.status = std::move(view.status);
+  pending.look_again = kLagPoll;
+  return pending;
 }
 
 }  // namespace rempart::perimeter

@@ -27,10 +27,11 @@ struct GateView {
   std::optional<Duration> look_again;  // when the proof ceases to count
 };
 
-// `unwritten`: why a part of the gate cannot be written, "" for nothing, see WriteFailures. It is told in every mode: a
-// gate that is not there finds nothing to audit either. `before`: the status as it stands; null for none. What an
-// operator that is gone has proven within the last minutes, of the same generation, still counts.
+// `lag`: see DescribeLag; it turns any good result into a pending one. `unwritten`: why a part of the gate cannot be
+// written, "" for nothing, see WriteFailures. It is told in every mode: a gate that is not there finds nothing to audit
+// either. `before`: the status as it stands; null for none. What an operator that is gone has proven within the last
+// minutes, of the same generation, still counts.
 GateView ViewGate(const api::SovereignRegion& region, const std::optional<GateProof>& proof,
-                  const std::string& unwritten, const Json& before, WallTime now);
+                  const std::string& unwritten, const Json& before, WallTime now, const std::string& lag = {});
 
 }  // namespace rempart::perimeter

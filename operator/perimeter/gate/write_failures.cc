@@ -11,6 +11,10 @@ void WriteFailures::NoteGate(const std::string& region, const Status& done, Mono
   Note({What::kGate, region}, region, done, now);
 }
 
+void WriteFailures::NoteMarker(const std::string& region, const Status& done, MonoTime now) {
+  Note({What::kMarker, region}, region, done, now);
+}
+
 void WriteFailures::NoteGuards(const std::string& ns, const std::string& region, const Status& done, MonoTime now) {
   Note({What::kGuards, ns}, region, done, now);
 }
@@ -49,7 +53,7 @@ WriteFailures::View WriteFailures::Of(const std::string& region) const {
   std::scoped_lock lock(mutex_);
   for (const auto& [key, failure] : failures_) {
     if (!failure.told || failure.region != region) continue;
-    if (key.first == What::kGate)
+    if (key.first == What::kMarker || key.first == What::kGate)
       view.gate = failure.message;
     else if (key.first == What::kNode)
       view.nodes[key.second] = failure.message;

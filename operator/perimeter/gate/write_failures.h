@@ -25,7 +25,7 @@ class WriteFailures {
     std::string gate;                            // why a part of it cannot be written; "" for nothing
     std::size_t namespaces = 0;                  // whose guards cannot be
     std::string first;                           // of these, by name: "acme: why"
-    std::map<std::string, std::string> nodes{};  // with the region's label that cannot be patched, and why
+    std::map<std::string, std::string> nodes{};  // of the region that cannot be patched, and why
     bool operator==(const View&) const = default;
   };
 
@@ -33,14 +33,16 @@ class WriteFailures {
   explicit WriteFailures(std::function<void(const std::string& region)> wake_region);
   // What became of all that was to be written. A success clears what failed before; kCancelled says nothing.
   void NoteGate(const std::string& region, const Status& done, MonoTime now);
+  void NoteMarker(const std::string& region, const Status& done,
+                  MonoTime now);  // shown like NoteGate, which comes first
   // `region`: that governs the namespace; "": none, of which nothing is told.
   void NoteGuards(const std::string& ns, const std::string& region, const Status& done, MonoTime now);
-  // `region`: the node's region label, or "".
+  // `region`: whose label the node has or is to get, or "".
   void NoteNode(const std::string& node, const std::string& region, const Status& done, MonoTime now);
   View Of(const std::string& region) const;
 
  private:
-  enum class What { kGate, kGuards, kNode };
+  enum class What { kMarker, kGate, kGuards, kNode };
   using Key = std::pair<What, std::string>;  // the name of the region, namespace or node
   struct Failure {
     std::string region, message;

@@ -110,7 +110,9 @@ bool NodeReconciler::HasMassLoss(const std::string& name, const NodeObservation&
 Result<kube::Outcome> NodeReconciler::CarryOut(const api::Node& node, NodePlan plan, kube::ReconcileContext& context) {
   const Status written = WriteNode(plan, context);
   if (!written && written.error().kind == ErrorKind::kNotFound) return kube::Outcome::AwaitChange();
-  if (failures_ != nullptr) failures_->NoteNode(node.meta.key.name, node.region_label, written, clock_.Mono());
+  const bool joins = node.region_label.empty() && plan.known && plan.known->since == WallTime::max();
+  if (failures_ != nullptr)
+    failures_->NoteNode(node.meta.key.name, joins ? plan.known->region : node.region_label, written, clock_.Mono());
   if (!written && !IsRefusal(written.error())) return Fail(written.error());
   KeepInMind(node, plan.known, written.has_value());
   if (written) {

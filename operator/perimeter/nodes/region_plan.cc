@@ -12,6 +12,7 @@
 #include "operator/api/kstatus.h"
 #include "operator/perimeter/gate/declared.h"
 #include "operator/perimeter/gate/gate_status.h"
+#include "operator/perimeter/gate/policy_lag.h"
 #include "operator/perimeter/nodes/emergency_status.h"
 #include "operator/perimeter/nodes/exception_status.h"
 #include "operator/perimeter/qualification/attestation_check.h"
@@ -398,9 +399,9 @@ void PlanEvents(const SovereignRegion& region, const std::vector<Condition>& con
     if (api::SaidBefore(before, condition)) continue;
     if (condition.type == kPodsOutside && condition.status == "True" && conditions.front().reason != kPodsOutside)
       tell(kube::Event::Type::kWarning, condition);
-    // Outside Enforce mode, nothing is unprotected while the policies load.
-    const bool loading =
-        condition.reason == "GateNotProven" && region.rules.enforcement != api::RegionRules::Enforcement::kEnforce;
+    // Outside Enforce mode or in a pause, nothing is unprotected while the policies load.
+    const bool loading = condition.reason == "GateNotProven" &&
+                         (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce || region.pause);
     if (condition.type == "Ready" && !loading) {
       tell(condition.status == "True" ? kube::Event::Type::kNormal : kube::Event::Type::kWarning, condition);
       told_rules.merge(RulesIn(condition.message));
@@ -522,9 +523,14 @@ RegionPlan PlanRegion(const RegionObservation& observed, WallTime now) {
               .time = profile == nullptr ? Verdict() : CheckTime(*profile, now, region.rules.language),
               .now = now,
               .view = View(observed, evidence),
-              .gate = ViewGate(region, observed.proof, observed.unwritten.gate, before, now),
+              .gate = {},
               .outlook = {},
               .hold = HoldOf(region, observed.nodes, now)};
+  const std::string lag =
+      observed.loaded
+          ? DescribeLag({region, *observed.loaded, facts.view, observed.unwritten, observed.unlabelled_namespaces}, now)
+          : "";
+  facts.gate = ViewGate(region, observed.proof, observed.unwritten.gate, before, now, lag);
   facts.outlook = OutlookOf(region, facts.view.qualified, evidence);
   PlanExpiry(facts, plan);
   PlanHoldAndPause(facts, plan);

@@ -6,6 +6,8 @@
 
 #include "operator/api/conditions.h"
 #include "operator/perimeter/gate/gate_plan.h"
+#include "operator/perimeter/gate/guard_plan.h"
+#include "operator/perimeter/gate/policy_lag.h"
 #include "operator/perimeter/nodes/exception_status.h"
 #include "operator/perimeter/nodes/region_plan.h"
 #include "operator/perimeter/qualification/attestation_check.h"
@@ -137,6 +139,18 @@ RegionObservation Observe(const cache::Caches& caches, AttestationBook& book, co
   return observed;
 }
 
+std::size_t CountUnlabelledNamespaces(const cache::Caches& caches, const RegionObservation& observed,
+                                      const rules::PolicyContext& identity, WallTime now) {
+  const auto claimants = Claimants(observed.regions, observed.leaving);
+  return std::ranges::count_if(observed.namespaces->governed, [&](const std::string& name) {
+    const auto ns = caches.namespaces.Get({"", name});
+    if (!ns) return false;
+    Governor governor = GovernorOf(ns, claimants, identity);
+    governor.paused = governor.region && governor.region->PausedAt(now);
+    return !PlanGuards(ns, governor, nullptr, {}).namespace_patch.is_null();
+  });
+}
+
 }  // namespace
 
 RegionReconciler::RegionReconciler(cache::Caches& caches, kube::Api& api, kube::EventRecorder& events, Clock& clock,
@@ -181,10 +195,15 @@ Result<kube::Outcome> RegionReconciler::Reconcile(kube::ReconcileContext& contex
     observed.bare_outside += count;
     observed.outside_by_namespace[ns] += count;
   }
+  if (!region->meta.deleting && SpecProblem(*region).empty() &&
+      !WasInEffect(*region, api::StatusBefore(region->status_json)))
+    observed.loaded = proofs_.Loaded(region->meta.key.name);
   // Where the server does not say who we are, what else there is to say of the region is said all the same.
   if (const auto identity = identity_.Get(context.stop())) {
     auto namespaces = NamespacesOf(*region, observed.regions, caches_.namespaces.List(), *identity);
     if (namespaces.known) observed.namespaces = std::move(namespaces);
+    if (observed.namespaces && observed.loaded && observed.loaded->generation == region->meta.generation)
+      observed.unlabelled_namespaces = CountUnlabelledNamespaces(caches_, observed, *identity, clock_.Now());
   }
   const Result<bool> polls = region->meta.deleting ? ObserveDeletion(observed, context.stop()) : false;
   if (!polls) return Fail(polls.error());

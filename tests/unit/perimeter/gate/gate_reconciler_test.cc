@@ -10,10 +10,12 @@
 
 #include "tests/support/kube/reconcile_fakes.h"
 #include "tests/support/perimeter/builders.h"
+#include "tests/unit/perimeter/gate/fake_server.h"
 
 namespace rempart::perimeter::gate_reconciler_test {
 namespace {
 
+using test::FakeServer;
 using test::Labelled;
 using test::Next;
 using test::Node;
@@ -23,74 +25,6 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
-
-// Stores what is written, as the server would, and shows it to the caches, as its watches would.
-struct FakeServer final : kube::test::ApiWithoutWatches {
-  explicit FakeServer(cache::Caches& into) : caches(into) {}
-
-  Result<kube::Reply> Do(const Call& call, std::stop_token) override {
-    if (failing) return Fail(Error::Transient("the server is away"));
-    const std::string path = call.target.substr(0, call.target.find('?'));
-    const auto kind = KindOf(path);
-    if (call.method == "DELETE") {
-      const std::string name = path.substr(path.rfind('/') + 1);
-      calls.push_back(fmt::format("delete {} {}", api::ResourceOf(kind).plural, name));
-      Forget(kind, name);
-      return kube::Reply{200, "{}"};
-    }
-    Json object = Json::parse(call.body);
-    const std::string name = object["metadata"]["name"];
-    calls.push_back(
-        fmt::format("{} {} {}", call.method == "POST" ? "create" : "replace", api::ResourceOf(kind).plural, name));
-    if (const auto no = refused.find({kind, name}); no != refused.end()) return Fail(Error(no->second));
-    Json& stored = objects[{kind, name}];
-    if (call.method == "PUT" && object["metadata"]["resourceVersion"] != stored["metadata"]["resourceVersion"])
-      return Fail(Error::Conflict("somebody else wrote"));
-    object["metadata"]["uid"] =
-        call.method == "POST" ? fmt::format("uid-{}", ++version) : stored["metadata"]["uid"].get<std::string>();
-    object["spec"]["defaulted"] = "by the server";
-    stored = object;
-    Store(kind, name);
-    return kube::Reply{200, stored.dump()};
-  }
-
-  // With a new version, seen by the caches.
-  void Store(api::GateKind kind, const std::string& name) {
-    Json& stored = objects[{kind, name}];
-    stored["metadata"]["resourceVersion"] = std::to_string(++version);
-    kube::Document document;
-    const auto view = document.Parse(stored.dump());
-    ASSERT_TRUE(view);
-    auto object = api::DecodeGateObject(kind, *view);
-    ASSERT_TRUE(object) << object.error().message;
-    caches.Gate(kind).Put(std::move(*object));
-    if (after_change) after_change();
-  }
-  void Edit(api::GateKind kind, const std::string& name, const Json& patch) {
-    objects[{kind, name}].merge_patch(patch);
-    Store(kind, name);
-  }
-  void Forget(api::GateKind kind, const std::string& name) {
-    objects.erase({kind, name});
-    caches.Gate(kind).Remove({"", name}, 0);
-    if (after_change) after_change();
-  }
-  static api::GateKind KindOf(const std::string& path) {
-    if (path.find("perimeterparameters") != std::string::npos) return api::GateKind::kParameters;
-    const bool binding = path.find("policybindings") != std::string::npos;
-    if (path.find("/mutating") != std::string::npos)
-      return binding ? api::GateKind::kMutationBinding : api::GateKind::kMutation;
-    return binding ? api::GateKind::kBinding : api::GateKind::kPolicy;
-  }
-
-  cache::Caches& caches;
-  std::map<std::pair<api::GateKind, std::string>, Json> objects;
-  std::uint64_t version = 100;
-  bool failing = false;
-  std::map<std::pair<api::GateKind, std::string>, Error> refused;
-  std::vector<std::string> calls;
-  std::function<void()> after_change;
-};
 
 struct Events final : kube::EventRecorder {
   void Record(kube::Event event) override { notes.push_back(event.reason + ": " + event.note); }
@@ -130,22 +64,22 @@ struct GateReconcilerTest : ::testing::Test {
                             identity, proofs, listed_nodes, failures, [this](const std::string&) { ++tests_woken; }};
 };
 
-TEST_F(GateReconcilerTest, ParametersThenPoliciesThenBindingsAndThenNothing) {
+TEST_F(GateReconcilerTest, ParametersThenEachPolicyWithItsBindingAndThenNothing) {
   Put(Region());
   caches.nodes.Put(Next(Labelled(Node("n1"))));
   EXPECT_THAT(Look(),
               ElementsAre("create validatingadmissionpolicybindings france", "create perimeterparameters france",
                           "create validatingadmissionpolicies france.pods.rempart.dev",
-                          "create validatingadmissionpolicies france.bindings.rempart.dev",
-                          "create validatingadmissionpolicies france.nodes.rempart.dev",
-                          "create validatingadmissionpolicies france.namespaces.rempart.dev",
-                          "create validatingadmissionpolicies france.support.rempart.dev",
-                          "create validatingadmissionpolicies france.deletions.rempart.dev",
                           "create validatingadmissionpolicybindings france.pods.rempart.dev",
+                          "create validatingadmissionpolicies france.bindings.rempart.dev",
                           "create validatingadmissionpolicybindings france.bindings.rempart.dev",
+                          "create validatingadmissionpolicies france.nodes.rempart.dev",
                           "create validatingadmissionpolicybindings france.nodes.rempart.dev",
+                          "create validatingadmissionpolicies france.namespaces.rempart.dev",
                           "create validatingadmissionpolicybindings france.namespaces.rempart.dev",
+                          "create validatingadmissionpolicies france.support.rempart.dev",
                           "create validatingadmissionpolicybindings france.support.rempart.dev",
+                          "create validatingadmissionpolicies france.deletions.rempart.dev",
                           "create validatingadmissionpolicybindings france.deletions.rempart.dev"));
   EXPECT_TRUE(outcome);
   const Json parameters = server.objects.at({api::GateKind::kParameters, "france"});
@@ -169,14 +103,14 @@ TEST_F(GateReconcilerTest, OnlyWhatDiffersIsWritten) {
   Put(region);
   EXPECT_THAT(WithoutTemplates(Look()),
               ElementsAre("replace validatingadmissionpolicies france.pods.rempart.dev",
-                          "replace validatingadmissionpolicies france.bindings.rempart.dev",
-                          "replace validatingadmissionpolicies france.nodes.rempart.dev",
-                          "replace validatingadmissionpolicies france.namespaces.rempart.dev",
-                          "create validatingadmissionpolicies france.daemonsets.rempart.dev",
                           "replace validatingadmissionpolicybindings france.pods.rempart.dev",
+                          "replace validatingadmissionpolicies france.bindings.rempart.dev",
                           "replace validatingadmissionpolicybindings france.bindings.rempart.dev",
+                          "replace validatingadmissionpolicies france.nodes.rempart.dev",
                           "replace validatingadmissionpolicybindings france.nodes.rempart.dev",
+                          "replace validatingadmissionpolicies france.namespaces.rempart.dev",
                           "replace validatingadmissionpolicybindings france.namespaces.rempart.dev",
+                          "create validatingadmissionpolicies france.daemonsets.rempart.dev",
                           "create validatingadmissionpolicybindings france.daemonsets.rempart.dev"));
   EXPECT_THAT(events.notes, IsEmpty()) << "nobody else changed anything";
 }
@@ -425,7 +359,7 @@ TEST_F(GateReconcilerTest, WhatIsRefusedKeepsNothingElseFromBeingWrittenAndIsTol
   EXPECT_EQ(server.objects.size(), 13U);
   EXPECT_EQ(failures.Of("france").gate, "the cost of the rules is too high");
   EXPECT_EQ(told, 1);
-  EXPECT_EQ(proofs.Written("france")->uid, "") << "the spec is not carried out";
+  EXPECT_EQ(proofs.Stored("france")->generation, 0) << "the spec is not carried out";
   EXPECT_THAT(Look(), ElementsAre("create validatingadmissionpolicies france.bindings.rempart.dev"));
   EXPECT_EQ(told, 1) << "it said so";
   server.refused.clear();
@@ -433,7 +367,39 @@ TEST_F(GateReconcilerTest, WhatIsRefusedKeepsNothingElseFromBeingWrittenAndIsTol
   EXPECT_TRUE(outcome);
   EXPECT_EQ(failures.Of("france"), WriteFailures::View());
   EXPECT_EQ(told, 2);
-  EXPECT_EQ(proofs.Written("france")->generation, 3);
+  EXPECT_EQ(proofs.Stored("france")->generation, 3);
+}
+
+TEST_F(GateReconcilerTest, NoWriteThatTimesOutHoldsBackPlacement) {
+  api::SovereignRegion region = Region();
+  region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
+  region.rules.access.identity = {.issuers = {{"customers", "acme:"}}};
+  region.rules.network.emplace().egress.emplace();
+  caches.ServeMutation();
+  Put(region);
+  const auto writes = Look();
+  EXPECT_THAT(std::vector(writes.begin() + 2, writes.begin() + 8),
+              ElementsAre(HasSubstr(".placement."), HasSubstr(".placement."), HasSubstr(".pods."), HasSubstr(".pods."),
+                          HasSubstr(".bindings."), HasSubstr(".bindings.")));
+  const auto all = server.objects;
+  for (const auto& [key, object] : all) {
+    if (key.second == "france") continue;  // the parameters
+    for (const auto& [stored, ignored] : all) server.Forget(stored.first, stored.second);
+    server.refused = {{key, Error::Transient("timeout")}};
+    Look();
+    EXPECT_FALSE(outcome);
+    EXPECT_EQ(server.objects.size(), all.size() - 1) << key.second;
+  }
+}
+
+TEST_F(GateReconcilerTest, ThreeUnansweredWritesInARowEndTheReconcile) {
+  Put(Region());
+  Look();
+  for (const auto& [key, object] : server.objects) server.refused.emplace(key, Error::Transient("timeout"));
+  auto region = Region();
+  region.rules.enforcement = api::RegionRules::Enforcement::kWarn;
+  Put(region);
+  EXPECT_EQ(Look().size(), 3U);
 }
 
 // A gate that enforces and has nothing to look things up in would refuse every pod.
@@ -484,21 +450,22 @@ TEST_F(GateReconcilerTest, AFailureThatMayPassIsToldOnceItLasts) {
 TEST_F(GateReconcilerTest, TellsWhichSpecIsCarriedOut) {
   Put(Region());
   Look();
-  EXPECT_EQ(proofs.Written("france")->uid, "uid-of-france");
+  EXPECT_EQ(proofs.Stored("france")->uid, "uid-of-france");
   const MonoTime written = proofs.Written("france")->at;
   clock.Advance(std::chrono::minutes(1));
   auto region = Region();
   region.meta.generation = 4;
   Put(region);
   EXPECT_THAT(Look(), IsEmpty()) << "it asks for the same gate";
-  EXPECT_EQ(proofs.Written("france")->generation, 4);
+  EXPECT_EQ(proofs.Stored("france")->generation, 4);
+  EXPECT_EQ(proofs.Written("france")->generation, 0) << "the API server has confirmed none";
   EXPECT_EQ(proofs.Written("france")->at, written) << "nothing has to settle";
   EXPECT_EQ(tests_woken, 2);
   region.meta.generation = 5;
   region.invalid = "spec.images: no";
   Put(region);
   Look();
-  EXPECT_EQ(proofs.Written("france")->generation, 4) << "what cannot be read is not carried out";
+  EXPECT_EQ(proofs.Stored("france")->generation, 4) << "what cannot be read is not carried out";
   EXPECT_EQ(tests_woken, 2);
 }
 

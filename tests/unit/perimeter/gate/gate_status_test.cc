@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include "operator/perimeter/gate/policy_lag.h"
 #include "operator/perimeter/nodes/region_plan.h"
 #include "tests/support/perimeter/builders.h"
 
@@ -163,6 +164,63 @@ TEST(GateStatus, ReadyFallsWhileNodeLabelsMayBeWrong) {
   EXPECT_THAT(ready().value("message", ""), HasSubstr(": de-1; denied by a webhook"));
   observed.failing_watches = "nodes";
   EXPECT_EQ(ready()["reason"], "WatchFailing");
+}
+
+// An enforcing region with one node, whose self-test has passed.
+struct LagTest : ::testing::Test {
+  LagTest() {
+    observed.region = Ptr(Enforcing());
+    observed.regions = {observed.region};
+    observed.nodes = Ptrs(Labelled(Node("fr-1")), test::Frankfurt("de-1"));
+    observed.proof = Held();
+  }
+  void Load(std::vector<std::string> nodes, std::int64_t generation = 3) {
+    const PolicyState state{.uid = "uid-of-france", .generation = generation, .nodes = std::move(nodes)};
+    observed.loaded = LoadedPolicies{std::make_shared<const PolicyState>(state), generation, kNow};
+  }
+  // "" if the region is Ready.
+  std::string Awaited(WallTime now = kNow) const {
+    const Json ready = PlanRegion(observed, now).status_patch["conditions"][0];
+    return ready["status"] == "True" ? "" : ready.value("message", "");
+  }
+  RegionObservation observed;
+};
+
+TEST_F(LagTest, NeitherASelfTestNorAPauseIsReadyBeforeItsGenerationIsLoaded) {
+  for (const bool paused : {false, true}) {
+    auto region = Enforcing();
+    if (paused) region.pause = api::Pause{kNow, kNow + 1h, "why"};
+    observed.regions = {observed.region = Ptr(region)};
+    observed.loaded.emplace();
+    EXPECT_THAT(Awaited(), HasSubstr("to load the admission policies"));
+    Load({"fr-1"}, 2);
+    EXPECT_THAT(Awaited(), HasSubstr("to load the admission policies"));
+    Load({"fr-1"});
+    EXPECT_EQ(Awaited(), "");
+  }
+}
+
+TEST_F(LagTest, ReadyWaitsForTheNodesAndPodSecurityLabelsOfItsGeneration) {
+  Load({});
+  EXPECT_THAT(Awaited(), HasSubstr("node fr-1"));
+  Load({"de-1", "fr-1"});
+  EXPECT_THAT(Awaited(), HasSubstr("node de-1"));
+  Load({"deleted", "fr-1"});
+  EXPECT_EQ(Awaited(), "");
+  observed.unlabelled_namespaces = 2;
+  EXPECT_THAT(Awaited(), HasSubstr("Pod Security labels of namespaces: 2"));
+}
+
+TEST_F(LagTest, OneNodeCannotKeepTheRegionWaiting) {
+  Load({});
+  EXPECT_EQ(Awaited(kNow + kLabelsFollow), "");
+  observed.unwritten.nodes["fr-1"] = "denied by a webhook";
+  EXPECT_EQ(Awaited(), "");
+  observed.unwritten = {};
+  auto late = Labelled(Node("fr-1"));
+  late.meta.created = kNow + 1s;
+  observed.nodes = Ptrs(late);
+  EXPECT_EQ(Awaited(kNow + 2s), "");
 }
 
 TEST(GateStatus, ReadyFallsWithWhatCannotBeWritten) {

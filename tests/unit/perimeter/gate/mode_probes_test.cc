@@ -58,7 +58,8 @@ struct ModeProbesTest : ::testing::Test {
     caches.regions.Put(test::Next(region));
     listed_nodes.Note("france", {"fr-1"}, clock.Mono());
     proofs.NoteWrite("france", clock.Mono());
-    proofs.NoteCarriedOut("france", region.meta.uid, region.meta.generation, clock.Mono());
+    proofs.NoteStored("france", {region.meta.uid, region.meta.generation});
+    proofs.NoteLoaded("france", proofs.Stored("france"), clock.Now());
   }
   GateView Probe() {
     server.calls = 0;

@@ -97,7 +97,8 @@ struct SelfTestTest : ::testing::Test {
   void Write(std::int64_t generation = 3, const std::string& uid = "uid-of-france") {
     listed_nodes.Note("france", {"fr-1"}, clock.Mono());
     proofs.NoteWrite("france", clock.Mono());
-    proofs.NoteCarriedOut("france", uid, generation, clock.Mono());
+    proofs.NoteStored("france", {uid, generation});
+    proofs.NoteLoaded("france", proofs.Stored("france"), clock.Now());
   }
   // After the API server had time to see the gate.
   void Settle() {

@@ -18,16 +18,9 @@
 namespace rempart::airlock {
 namespace {
 
-// The time for a Release's status to reach the admission policies' parameters. A write that comes too early is retried.
-constexpr Duration kAdmissionDelay = std::chrono::milliseconds(200);
+// For what a reconcile's own writes make due, where no event follows.
+constexpr Duration kNextPass = std::chrono::milliseconds(200);
 constexpr int kMaxDeletionsAtOnce = 20;
-
-bool AdmitsMore(const api::Release& stored, const Progress& planned) {
-  if (planned.state == State::kRolledOut) return !IsProven(stored);
-  return std::ranges::any_of(planned.waves, [&](const WaveProgress& wave) {
-    return wave.state != WaveState::kWaiting && std::ranges::count(stored.started_waves, wave.name) == 0;
-  });
-}
 
 std::vector<api::Condition> AirlockConditions(const api::Airlock& airlock, const cache::Caches& caches,
                                               api::Language language) {
@@ -98,7 +91,13 @@ Result<kube::Outcome> AirlockReconciler::Reconcile(kube::ReconcileContext& conte
   }
   const auto cluster = services_.caches.namespaces.Get({"", "kube-system"});
   if (!cluster) return Fail(Error::Transient("cannot identify the cluster: namespace kube-system was not found"));
-  Pass pass{*airlock, Track(*airlock), LanguageOf(services_.caches, airlock->region), {}, Deadlines(now), context};
+  Pass pass{*airlock,
+            Track(*airlock),
+            LanguageOf(services_.caches, airlock->region),
+            {},
+            Deadlines(now),
+            context,
+            {services_.caches, airlock->region, memory_.loaded_admission(airlock->region)}};
   if (airlock->Usable()) {
     Catalog& catalog = pass.tracked.catalog;
     catalog.Refresh(
@@ -147,20 +146,10 @@ void AirlockReconciler::ReconcileChannel(const std::string& channel, const Chann
 
   std::set<std::string> unwritten;
   bool outdated = false;
-  auto& assign_after = pass.tracked.assign_after;
   for (ReleaseRecord* record : live) {
-    const Progress& progress = plan.releases.at(record->name());
-    if (!WriteRelease(*record, plan, outdated, pass)) {
-      unwritten.insert(record->name());
-    } else if (AdmitsMore(*record->release, progress)) {
-      assign_after[channel] = services_.clock.Now() + kAdmissionDelay;
-    }
-    outdated = outdated || progress.state == State::kRolledOut;
+    if (!WriteRelease(*record, plan, outdated, pass)) unwritten.insert(record->name());
+    outdated = outdated || plan.releases.at(record->name()).state == State::kRolledOut;
   }
-  if (const auto after = assign_after.find(channel);
-      after != assign_after.end() && !pass.deadlines.Passed(after->second))
-    return;
-  assign_after.erase(channel);
   // A decision is stored before it is carried out: else the next process would assign a release again that had failed.
   for (const Follower& follower : followers) {
     // A rollback waits too. A new workload gets a release, since it has no pod to lose.
@@ -169,14 +158,16 @@ void AirlockReconciler::ReconcileChannel(const std::string& channel, const Chann
       memory_.repairs.Forget(follower.key);
     else if (memory_.repairs.Set(follower.key, follower.runs))
       listeners_.assigned(follower.key);
+    const auto next = release == follower.runs ? nullptr : memory_.stores.releases.Get({"", release});
+    if (next && pass.loaded.IsAwaitedIn(*next, follower.key.ns)) continue;
     if (unwritten.contains(release) || unwritten.contains(follower.runs) ||
         !memory_.assignments.Set(follower.key, release))
       continue;
     listeners_.assigned(follower.key);
-    pass.deadlines.Add(kAdmissionDelay);  // its deadlines begin, also if it never changes
+    pass.deadlines.Add(kNextPass);  // its deadlines begin, also if it never changes
   }
   if (frozen || !unwritten.empty()) return;
-  listeners_.planned(pass.airlock, channel, followers, plan);
+  listeners_.planned(pass.airlock, channel, followers, plan, pass.loaded);
   if (pass.airlock.keep_releases) DeleteExpired(records, live, pass);
 }
 
@@ -225,6 +216,8 @@ bool AirlockReconciler::WriteRelease(ReleaseRecord& record, const ChannelPlan& p
                      .airlock = &pass.airlock,
                      .in_quarantine = record.in_quarantine,
                      .terms = record.terms};
+  facts.denied_everywhere = pass.loaded.DeniesEverywhere(release);
+  facts.denied_somewhere = pass.loaded.DeniesSomewhere(release);
   if (record.stays_out)
     facts.progress.message =
         api::Say(pass.language,
@@ -242,7 +235,8 @@ bool AirlockReconciler::WriteRelease(ReleaseRecord& record, const ChannelPlan& p
   }
   auto retry = writer_.Update(pass.airlock, facts, pass.deadlines.now(), pass.context);
   const bool was_settled = record.settled;
-  record.settled = retry && std::ranges::none_of(facts.notifications, [](const Notification& notification) {
+  record.settled = retry && !facts.AwaitsAdmission() &&
+                   std::ranges::none_of(facts.notifications, [](const Notification& notification) {
                      return notification.state == Delivery::kWaiting || notification.state == Delivery::kSending;
                    });
   if (!retry) {
@@ -251,7 +245,7 @@ bool AirlockReconciler::WriteRelease(ReleaseRecord& record, const ChannelPlan& p
   }
   pass.deadlines.Add(*retry);
   if (record.settled && !was_settled && outdated && pass.airlock.keep_releases)
-    pass.deadlines.Add(kAdmissionDelay);  // it may have expired
+    pass.deadlines.Add(kNextPass);  // it may have expired
   return true;
 }
 
@@ -291,7 +285,7 @@ Status AirlockReconciler::WriteOwn(Pass& pass) {
   }
   if (history != nullptr) {
     tracked.catalog.NoteHistoryWritten();
-    pass.deadlines.Add(kAdmissionDelay);  // deletions wait for it, and with an outdated CRD no event follows
+    pass.deadlines.Add(kNextPass);  // deletions wait for it, and with an outdated CRD no event follows
   }
   tracked.status_version = airlock.meta.resource_version;
   tracked.conditions = std::move(text);

@@ -11,6 +11,7 @@
 
 #include "operator/airlock/catalog.h"
 #include "operator/airlock/followers.h"
+#include "operator/airlock/release/loaded_admission.h"
 #include "operator/airlock/release_writer.h"
 #include "operator/airlock/rollout/deadlines.h"
 #include "operator/cache/services.h"
@@ -23,7 +24,7 @@ class AirlockReconciler {
   struct Listeners {
     std::function<void(const kube::ObjectKey& follower)> assigned;  // it gets another release
     std::function<void(const api::Airlock&, const std::string& channel, const std::vector<Follower>&,
-                       const ChannelPlan&)>
+                       const ChannelPlan&, const LoadedAdmission&)>
         planned;
   };
   AirlockReconciler(const cache::Services& services, Memory& memory, const Verifications& verifications,
@@ -38,7 +39,6 @@ class AirlockReconciler {
     std::string uid;
     Followers followers;
     Catalog catalog{};
-    std::map<std::string, WallTime> assign_after{};  // by channel
     std::uint64_t status_version = 0;  // of the airlock, when its status was last found to have these conditions
     std::string conditions{};
   };
@@ -50,6 +50,7 @@ class AirlockReconciler {
     std::vector<WaveRule> rules;
     Deadlines deadlines;
     kube::ReconcileContext& context;
+    LoadedAdmission loaded;
     Status done{};  // the first error; a failed write does not block the other objects
     void Note(Status status) {
       if (done) done = std::move(status);

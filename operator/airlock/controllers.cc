@@ -76,6 +76,10 @@ void EnqueueAirlocks(const cache::Services& services, Memory& memory, const kube
       if (!before || !after || before->namespaces != after->namespaces || before->installs != after->installs) all();
     });
   cache::OnNamespaceLabels(caches, [all](const auto&, const auto&) { all(); });
+  services.signals.loaded.AddListener([airlock, &memory](const std::string& region) {
+    for (const auto& one : memory.stores.airlocks.List())
+      if (one->region == region) airlock.Now(one->meta.key);
+  });
   // For the condition WavesEnforced.
   caches.regions.AddListener([all](const auto&, const auto&) { all(); });
   for (const api::GateKind kind : {api::GateKind::kParameters, api::GateKind::kBinding})

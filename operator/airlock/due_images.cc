@@ -127,7 +127,8 @@ void DueImages::Describe(const api::Airlock& airlock, const ChannelPlan& plan, B
 }
 
 std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const std::string& channel,
-                                           const std::vector<Follower>& followers, const ChannelPlan& plan) {
+                                           const std::vector<Follower>& followers, const ChannelPlan& plan,
+                                           const LoadedAdmission& loaded) {
   // One plain workload decides for its namespace. Prefer one that reads the values, then the latest wave, then the
   // oldest.
   std::map<std::string, const Follower*> deciding;
@@ -159,7 +160,11 @@ std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const st
     subscribe(map->meta.key.ns);
     for (const std::string& ns : ListedBy(*map)) subscribe(readers.emplace(ns, map->meta.key.ns)->first);
   }
-  std::erase_if(due, [](const auto& one) { return one.second.release.empty(); });
+  // Helm and Flux install what the ConfigMap names at once, so it keeps its entries until the API server admits more.
+  std::erase_if(due, [&](const auto& one) {
+    const auto release = stores_.releases.Get({"", one.second.release});
+    return !release || loaded.IsAwaitedIn(*release, one.first);
+  });
   Describe(airlock, plan, due);
   const std::scoped_lock lock(mutex_);
   const std::pair key(airlock.meta.key.name, channel);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/airlock/release/loaded_admission.h"
 #include "operator/airlock/release/stores.h"
 #include "operator/airlock/rollout/waves.h"
 #include "operator/cache/services.h"
@@ -26,7 +27,8 @@ class DueImages {
 
   // Takes the plan of a channel. Returns the namespaces to reconcile.
   std::vector<std::string> Update(const api::Airlock& airlock, const std::string& channel,
-                                  const std::vector<Follower>& followers, const ChannelPlan& plan);
+                                  const std::vector<Follower>& followers, const ChannelPlan& plan,
+                                  const LoadedAdmission& loaded);
   void Forget(const std::string& airlock);
   Result<kube::Outcome> Reconcile(kube::ReconcileContext& context);
 

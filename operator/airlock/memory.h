@@ -1,6 +1,8 @@
 // State that the airlock controllers share with the workload controllers.
 #pragma once
 
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,6 +10,7 @@
 #include "operator/airlock/ended_pods.h"
 #include "operator/airlock/helm_stores.h"
 #include "operator/airlock/release/stores.h"
+#include "operator/api/release_admission.h"
 #include "operator/workload/injection.h"
 #include "operator/workload/release_assignments.h"
 
@@ -22,6 +25,9 @@ struct Memory {
   EndedPods ended_pods;
   HelmStores helm;
   FailedJobs failed_jobs;
+  // See LoadedAdmission. Set it before the watches start.
+  std::function<std::shared_ptr<const api::ReleaseAdmission>(const std::string& region)> loaded_admission =
+      [](const std::string&) { return nullptr; };
 
   // Gives the workload controllers their lookups.
   void AddTo(workload::InjectionDeps& supplies) {

@@ -66,7 +66,18 @@ Condition VerifiedByRecord(const ReleaseFacts& facts, const std::vector<Verifyin
               "signée par {}, une clé que le sas n'accepte plus", list)};
 }
 
-Condition Released(const ReleaseFacts& facts) {
+bool WasTrue(const Json& before, std::string_view type) {
+  return std::ranges::any_of(
+      before, [&](const Json& one) { return MemberText(one, "type") == type && MemberText(one, "status") == "True"; });
+}
+
+std::string AwaitingAdmission(const ReleaseFacts& facts) {
+  return Say(facts.language, "waiting for the API server to admit the release's images: see the status of region {}",
+             "le serveur d'API n'admet pas encore les images de la version : voir l'état de la région {}",
+             facts.region);
+}
+
+Condition Released(const ReleaseFacts& facts, const Json& before) {
   if (!facts.Admitted() && facts.release->released_into.empty())
     return {"Released", "False", "NotLetIn",
             Say(facts.language, "the release's images are not admitted in the region yet",
@@ -75,6 +86,8 @@ Condition Released(const ReleaseFacts& facts) {
     return {"Released", "False", "Withdrawn",
             Say(facts.language, "the release's images are denied for new workloads",
                 "les images de la version sont refusées pour les nouvelles charges de travail")};
+  if (facts.denied_everywhere && !WasTrue(before, "Released"))
+    return {"Released", "False", "NotLetIn", AwaitingAdmission(facts)};
   return {"Released", "True", "LetIn",
           Say(facts.language, "the release's images are admitted in the region",
               "les images de la version sont admises dans la région")};
@@ -165,16 +178,20 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector
   const Condition outcome{"RolledOut", rolled_out ? "True" : "False", state, message};
   // Stalled or Reconciling has a rollback's cause alone, and ReadProgress reads it from there.
   const Condition cause{outcome.type, outcome.status, state, progress.cause.empty() ? message : progress.cause};
-  const api::Health health = ReleaseHealth(progress.state, cause, verified, held ? &*quarantine : nullptr);
+  const bool awaits = rolled_out && facts.denied_somewhere && !facts.release->aborted && !WasTrue(before, "Ready");
+  const Condition ready = awaits ? Condition{"Ready", "False", "NotLetIn", AwaitingAdmission(facts)}
+                                 : Condition{"Ready", outcome.status, state, message};
+  const api::Health health = awaits ? api::Health::Reconciling(ready)
+                                    : ReleaseHealth(progress.state, cause, verified, held ? &*quarantine : nullptr);
   std::vector<Condition> conditions{verified,
                                     {"Approved", facts.approval.enough ? "True" : "False",
                                      facts.approval.enough ? "QuorumMet" : "ApprovalsMissing", facts.approval.message},
-                                    Released(facts),
+                                    Released(facts, before),
                                     outcome,
                                     api::StalledCondition(health, {.reason = state}),
                                     api::ReconcilingCondition(health)};
   // Ready=True would claim a rollout, and with Ready=False kstatus would wait for ever.
-  if (progress.state != State::kSuperseded) conditions.push_back({"Ready", outcome.status, state, message});
+  if (progress.state != State::kSuperseded) conditions.push_back(ready);
   if (quarantine && (held || quarantine->has_report))
     conditions.insert(conditions.end(), {quarantine->evaluated, quarantine->promoted});
   if (const RollbackProblem& problem = progress.rollback_problem; !problem.reason.empty())
@@ -208,6 +225,12 @@ void AddTransitionEvents(const ReleaseFacts& facts, const Json& before, const st
 }
 
 }  // namespace
+
+bool ReleaseFacts::AwaitsAdmission() const {
+  if (ImagesAreWithdrawn(*release, ToString(progress.state)) || (!Admitted() && release->released_into.empty()))
+    return false;
+  return progress.state == State::kRolledOut ? denied_somewhere : denied_everywhere;
+}
 
 Progress ReadProgress(const api::Release& release) {
   const Json status = OwnStatus(release);

@@ -41,7 +41,10 @@ struct ReleaseFacts {
   const api::Airlock* airlock = nullptr;  // null if it is missing or invalid
   bool in_quarantine = false;
   std::optional<api::ReleaseTerms> terms{};  // for status.approved; unset leaves that alone
+  // See LoadedAdmission. Released and Ready do not become True before the API server admits the images.
+  bool denied_everywhere = false, denied_somewhere = false;
 
+  bool AwaitsAdmission() const;
   bool Admitted() const {
     return release->Usable() && verification.result == Verification::kVerified && approval.enough && !in_quarantine;
   }

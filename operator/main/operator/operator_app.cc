@@ -88,6 +88,10 @@ class OperatorApp {
         [this](const std::string& region) { return denied_workloads_.StatusOf(region); });
     if (keys_) gate_.KeepKeyProtection();
     gate_.SetReleaseSource([this](const std::string& region) { return airlocks_.AdmissionOf(region); });
+    releases_.loaded_admission = [this](const std::string& region) {
+      const perimeter::PolicyStatePtr state = gate_.proofs().Loaded(region).state;
+      return std::shared_ptr<const api::ReleaseAdmission>(state, state ? &state->releases : nullptr);
+    };
   }
 
   int Run(const std::stop_token& asked) {

@@ -46,6 +46,15 @@ TEST_F(ReleaseHealthTest, NamesTheEvaluatorIfItHasNotSeenTheApprovals) {
   EXPECT_TRUE(status.Obstacle(facts.approval).contains("evaluator"));
 }
 
+TEST_F(ReleaseHealthTest, IsReadyOnceTheApiServerAdmitsItEverywhereAndStaysSo) {
+  facts.denied_somewhere = true;
+  EXPECT_EQ(In(State::kRolledOut), "Reconciling:NotLetIn Ready=False");
+  facts.denied_somewhere = false;
+  EXPECT_EQ(In(State::kRolledOut), "Ready=True");
+  facts.denied_somewhere = true;
+  EXPECT_EQ(In(State::kRolledOut), "Ready=True") << "after a restart nothing is confirmed yet";
+}
+
 TEST_F(ReleaseHealthTest, EveryState) {
   for (const State state : {State::kPending, State::kWaiting, State::kRollingOut, State::kRollingBack})
     EXPECT_EQ(In(state), "Reconciling:" + std::string(ToString(state)) + " Ready=False");

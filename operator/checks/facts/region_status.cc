@@ -179,6 +179,7 @@ RegionStatus ReadRegionStatus(const Json& object) {
   region.deleting = MemberOrNull(metadata, "deletionTimestamp").is_string();
 
   const auto generation = MemberCount(metadata, "generation"), observed = MemberCount(status, "observedGeneration");
+  region.generation = static_cast<std::int64_t>(generation.value_or(0));
   region.there = status.is_object() && !status.empty() && status != Json{{"observedGeneration", -1}};  // the default
   region.current = region.there && observed && generation == observed;
   region.ready = ConditionOf(status, "Ready");

@@ -43,6 +43,7 @@ struct RegionStatus {
     std::string workload, rule, message;
   };
   std::string name, country, enforcement;
+  std::int64_t generation = 0;
   bool deleting = false;
   bool there = false;    // the operator has looked at the region
   bool current = false;  // and at its spec as it is now

@@ -37,7 +37,8 @@ class TenantNamespace {
   Status Subscribe();
   // `airlock`: "" for any. Errors: kInvalid if several airlocks have the channel.
   Result<DueRelease> ReadDue(const std::string& airlock, const std::string& channel);
-  // Whether the admission policies still deny one of the images: they learn of a wave a moment after the ConfigMap.
+  // Whether the admission policies still deny one of the images. The ConfigMap names a release once the operator's API
+  // server admits it, but this command may use another server.
   bool DeniesRelease(const std::vector<std::string>& images);
   Result<std::vector<HelmWorkload>> ListHelmWorkloads();
   Status Label(const HelmWorkload& workload, const std::string& airlock, const std::string& channel);

@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "operator/api/names.h"
 #include "operator/api/tenant_key.h"
@@ -11,6 +12,9 @@
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
 #include "operator/cli/emergency/pause_admission.h"
+#include "operator/cli/emergency/plugin_marker.h"
+#include "operator/cli/enforce/await_policies.h"
+#include "operator/cli/enforce/region_object.h"
 #include "operator/perimeter/qualification/lost_since.h"
 #include "src/base/json_members.h"
 #include "src/kube/list_decoded.h"
@@ -19,8 +23,6 @@ namespace rempart::cli {
 namespace {
 
 constexpr Duration kSyncTimeout = std::chrono::seconds(40);  // a busy API server is slow to load the changed policies
-constexpr Duration kSyncRetry = std::chrono::milliseconds(250);
-constexpr Duration kPolicyRefresh = std::chrono::milliseconds(1200);  // API servers reload their policies each second
 constexpr std::size_t kMaxNodesNamed = 20;
 
 struct StoredRegion {
@@ -69,23 +71,38 @@ Result<NodeNames> ReadNodeNames(kube::Api& api, const std::string& region) {
 }
 
 bool OperatorHasApplied(const api::SovereignRegion& region, kube::Api& api) {
-  const auto stored = RegionIn(api.Get(api::kRegions, region.meta.key, {}));
-  if (!stored) return false;
-  const checks::RegionStatus status = checks::ReadRegionStatus(stored->object);
-  return status.current && status.self_tested && status.self_tested->status != "False" &&
-         perimeter::SpecProblem(region).empty();
+  const auto stored = GetRegionObject(api, region.meta.key.name);
+  if (!stored || !perimeter::SpecProblem(region).empty()) return false;
+  const checks::RegionStatus status = checks::ReadRegionStatus(*stored);
+  return IsInEffect(status) && !AnswersByOlderSpec(api, status);
 }
 
-// An admin who may edit only the region depends on the operator.
+// Returns the revision of the policies, once they are as the region's pause asks.
+Result<std::string> SyncAdmission(const perimeter::RegionPtr& region, kube::Api& api, PluginMarker& marker) {
+  const auto nodes = ReadNodeNames(api, region->meta.key.name);
+  const Status synced = nodes ? SyncAdmissionWithPause(api, region, nodes->serving) : Fail(nodes.error());
+  return synced ? marker.ReadRevision() : Fail(synced.error());
+}
+
+// Either the operator or the command's own marker tells that the API server has loaded the change. An admin who may
+// edit only the region depends on the operator.
 Status AwaitAdmission(const perimeter::RegionPtr& region, const EnforceDeps& deps) {
-  for (const WallTime deadline = deps.now() + kSyncTimeout;; deps.pause(kSyncRetry)) {
-    const auto nodes = ReadNodeNames(deps.api, region->meta.key.name);
-    Status synced = nodes ? SyncAdmissionWithPause(deps.api, region, nodes->serving) : Fail(nodes.error());
-    if (synced || (synced.error().kind == ErrorKind::kDenied && OperatorHasApplied(*region, deps.api))) break;
-    if (deps.now() >= deadline) return synced;
+  PluginMarker marker(deps.api, region);
+  Result<std::string> revision = SyncAdmission(region, deps.api, marker);
+  for (const WallTime deadline = deps.now() + kSyncTimeout;; deps.pause(kPolicyPoll)) {
+    const Result<bool> loaded = revision ? marker.Confirm(*revision) : Fail(revision.error());
+    const bool denied = !loaded && loaded.error().kind == ErrorKind::kDenied;
+    if ((revision || denied) && OperatorHasApplied(*region, deps.api)) return {};
+    // Outside Enforce mode, a pause changes no verdict.
+    if (revision && denied && region->rules.enforcement != api::RegionRules::Enforcement::kEnforce) return {};
+    if (loaded.value_or(true)) {
+      // An operator that had not yet seen the region's change may have reverted a write meanwhile.
+      const auto before = std::exchange(revision, SyncAdmission(region, deps.api, marker));
+      if (loaded && revision && *revision == *before) return {};
+    }
+    if (deps.now() >= deadline)
+      return Fail(loaded ? Error::Transient("the API server has not loaded them") : loaded.error());
   }
-  deps.pause(kPolicyRefresh);  // no event reports the reload
-  return {};
 }
 
 CommandResult SetPause(const EmergencyArguments& arguments, const Json& pause, const std::string& done,

@@ -8,6 +8,7 @@
 
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
+#include "operator/cli/enforce/await_policies.h"
 #include "operator/cli/enforce/edit_preview.h"
 #include "operator/cli/enforce/impact.h"
 #include "operator/cli/enforce/region_object.h"
@@ -18,7 +19,6 @@
 namespace rempart::cli {
 namespace {
 
-constexpr Duration kPollInterval = std::chrono::milliseconds(500);
 constexpr std::size_t kMaxEntries = 50;
 
 // The evaluation reads the operator's node labels, which follow the status by a moment.
@@ -46,7 +46,7 @@ Status AddLaterDenials(kube::Api& api, const audit::Membership& membership, Impa
 }
 
 Result<Evaluation> Evaluate(const EnforceArguments& arguments, Duration timeout, const EnforceDeps& deps) {
-  for (const WallTime deadline = deps.now() + timeout;; deps.pause(kPollInterval)) {
+  for (const WallTime deadline = deps.now() + timeout;; deps.pause(kPolicyPoll)) {
     const auto status = AwaitStatus(arguments.region, deadline - deps.now(), deps, &RegionStatus::current);
     if (!status) return Fail(Error(status.error()));
     if (status->deleting) return Fail(Error::Invalid(fmt::format("region {} is being deleted", arguments.region)));
@@ -107,9 +107,8 @@ bool IsEnforcing(const RegionStatus& status) {
 }
 
 CommandResult AwaitSelfTest(const EnforceArguments& arguments, Duration timeout, const EnforceDeps& deps) {
-  const auto status = AwaitStatus(arguments.region, timeout, deps, IsEnforcing);
-  if (!status)
-    return Unusable("the region is set to Enforce, but its status cannot be read: " + status.error().message);
+  const auto status = AwaitPolicies(arguments.region, timeout, deps, IsEnforcing);
+  if (!status) return Unusable("the region is set to Enforce, but that cannot be confirmed: " + status.error().message);
   if (!IsEnforcing(*status)) {
     const std::string why = status->current && status->self_tested ? status->self_tested->message
                                                                    : "the operator has not reconciled the change";
@@ -129,12 +128,12 @@ CommandResult AwaitSelfTest(const EnforceArguments& arguments, Duration timeout,
 
 Result<RegionStatus> AwaitStatus(const std::string& name, Duration timeout, const EnforceDeps& deps,
                                  const std::function<bool(const RegionStatus&)>& done) {
-  for (const WallTime deadline = deps.now() + timeout;; deps.pause(kPollInterval)) {
+  for (const WallTime deadline = deps.now() + timeout;; deps.pause(kPolicyPoll)) {
     const auto object = GetRegionObject(deps.api, name);
     const bool last = deps.now() >= deadline;
     if (!object && object.error().kind == ErrorKind::kTransient && !last) continue;
     if (!object) return Fail(Error(object.error()));
-    if (RegionStatus status = ReadStatus(*object, {}); last || done(status)) return status;
+    if (RegionStatus status = ReadStatus(*object, {}); done(status) || last) return status;
   }
 }
 

@@ -12,6 +12,7 @@
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/flags.h"
 #include "operator/cli/common/retry_on_conflict.h"
+#include "operator/cli/enforce/await_policies.h"
 #include "operator/cli/enforce/region_object.h"
 #include "operator/cli/exception/accepted_finding.h"
 #include "operator/cli/status/status.h"
@@ -28,7 +29,6 @@ namespace {
 
 constexpr std::chrono::days kMaxExceptionLength{366};
 constexpr Duration kOperatorTimeout = std::chrono::seconds(40);
-constexpr Duration kPolicyReload = std::chrono::milliseconds(1500);  // API servers reload their policies each second
 
 // Returns the entry's place in spec.exceptions, as a JSON pointer; "" if there is none of that name.
 std::string PointerToException(const Json& region, const std::string& name) {
@@ -50,21 +50,13 @@ Status PatchExceptions(const ExceptionArguments& arguments, const Json& region, 
   return patched;
 }
 
-CommandResult AwaitPolicies(const std::string& region, CommandResult done, const EnforceDeps& deps) {
-  const auto is_applied = [](const RegionStatus& status) {
-    const auto& tested = status.self_tested;
-    return status.current && tested && tested->status != "False" && tested->reason != "Pending";
-  };
-  const auto status = AwaitStatus(region, kOperatorTimeout, deps, is_applied);
-  if (!status || !is_applied(*status))
-    return {"",
-            fmt::format("error: spec.exceptions is updated, but the admission policies have not passed their self-test "
-                        "since: see kubectl rempart "
-                        "status {}\n",
-                        region),
-            1};
-  deps.pause(kPolicyReload);  // no event reports the reload
-  return done;
+CommandResult OnceInEffect(const std::string& region, CommandResult done, const EnforceDeps& deps) {
+  const auto status = AwaitPolicies(region, kOperatorTimeout, deps, IsInEffect);
+  if (status && IsInEffect(*status)) return done;
+  const std::string why =
+      status ? "the admission policies have not passed their self-test since" : status.error().message;
+  return {"", fmt::format("error: spec.exceptions is updated, but {}: see kubectl rempart status {}\n", why, region),
+          1};
 }
 
 // Helm 3 and client-side apply replace the whole list when their manifest changes it. Server-side apply restores only
@@ -170,7 +162,7 @@ Result<CommandResult> AddException(const ExceptionArguments& arguments, const En
         "# Dry run: the region is unchanged. In Git, add this to its spec:\n" +
         manifest::YamlBlock(nlohmann::ordered_json{{"exceptions", nlohmann::ordered_json::array({entry})}}) + "\n"};
   const bool ends_soon = !arguments.binding.empty() && arguments.duration <= std::chrono::days(3);
-  return AwaitPolicies(
+  return OnceInEffect(
       arguments.region,
       {fmt::format("{} until {}.\nTo end it earlier: kubectl rempart exception remove {} {}\n",
                    DescribeAdded(Json(entry)), until, arguments.region, name),
@@ -199,7 +191,7 @@ Result<CommandResult> RemoveException(const ExceptionArguments& arguments, const
   if (arguments.dry_run)
     return CommandResult{"Dry run: the region is unchanged. Without the exception:\n" +
                          (effect.empty() ? "No existing object is affected.\n" : effect)};
-  return AwaitPolicies(
+  return OnceInEffect(
       arguments.region,
       {fmt::format("Exception {} is removed.\n{}", arguments.name, effect), WarnOfManifest(*region, arguments.name)},
       deps);

@@ -29,6 +29,11 @@ struct Server final : kube::test::ApiWithoutWatches {
   Result<kube::Reply> Do(const Call& call, std::stop_token) override {
     const std::string path = call.target.substr(0, call.target.find('?'));
     if (forbidden.contains(path)) return Fail(Error::Denied(path + " is forbidden"));
+    if (call.target.contains("dryRun=All")) {
+      const int generation = late_answers-- > 0 ? 0 : 1;
+      return kube::Reply{
+          200, "{}", {"'france.marker.rempart.dev': revision=a generation=" + std::to_string(generation)}};
+    }
     if (call.method == "PATCH" && patch_is_invalid) {
       region()["metadata"]["generation"] = generation_after_patch;
       return Fail(Error::Invalid("the server rejected our request"));
@@ -50,6 +55,7 @@ struct Server final : kube::test::ApiWithoutWatches {
   std::map<std::string, std::string> discovery;  // by group version: a resource that it serves
   std::set<std::string> forbidden;
   std::string self_test = "True";
+  int late_answers = 0;  // of the marker policy
   bool patch_is_invalid = false;
   int generation_after_patch = 1;  // of an invalid patch; higher if somebody else edited the spec first
 };
@@ -121,6 +127,15 @@ TEST_F(EnforceTest, SwitchesIfTheListIsEmptyButNotInADryRun) {
   EXPECT_EQ(Run(), 0) << said;
   EXPECT_TRUE(Enforces());
   EXPECT_THAT(said, HasSubstr("evaluated 1 object in 1 namespace"));
+}
+
+TEST_F(EnforceTest, WaitsForItsOwnApiServerToo) {
+  server.late_answers = 3;
+  EXPECT_EQ(Run(), 0) << said;
+  EXPECT_EQ(server.late_answers, -1);
+  server.late_answers = 1000;
+  EXPECT_EQ(Run(), 2);
+  EXPECT_THAT(said, HasSubstr("but this one has not"));
 }
 
 TEST_F(EnforceTest, SaysThatTheSpecChangedOnlyIfItDid) {

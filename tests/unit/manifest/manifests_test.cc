@@ -264,6 +264,7 @@ TEST(ReadDocument, IsBounded) {
 
 TEST(ReadDocument, AnyBytesComeBack) {
   std::uint64_t state = 7;
+  int with_problems = 0;
   for (int round = 0; round < 3000; ++round) {
     std::string text;
     constexpr std::string_view kAlphabet = "a:- \n\n[]{}&*!|>'\"#%,?\t\\0.\r\xEF\xBB\xBF\xFFkindapiVersion1<";
@@ -271,8 +272,12 @@ TEST(ReadDocument, AnyBytesComeBack) {
       state = state * 6364136223846793005ull + 1442695040888963407ull;
       text += kAlphabet[(state >> 33) % kAlphabet.size()];
     }
-    ReadAll(text);
+    const Read read = ReadAll(text);
+    EXPECT_THAT(read.objects, IsEmpty()) << "random text has no apiVersion and kind: " << text;
+    EXPECT_THAT(read.problems, ::testing::Each(::testing::ContainsRegex("^@[1-9][0-9]*: ."))) << text;
+    with_problems += read.problems.empty() ? 0 : 1;
   }
+  EXPECT_GT(with_problems, 2500) << "only comments and empty documents pass without a message";
 }
 
 TEST(ReadDocument, ACommentEndsAtACarriageReturn) {

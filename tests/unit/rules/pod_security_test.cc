@@ -99,9 +99,11 @@ TEST(EvaluatePodSecurity, BothRulesCiteTenantIsolation) {
 }
 
 TEST(EvaluatePodSecurity, TakesWhatIsNoPod) {
-  for (const char* odd : {"null", "7", "[]", R"({"spec": 7})", R"({"spec": {"containers": {}, "volumes": [7, null]}})",
-                          R"({"spec": {"containers": [null, 7], "securityContext": "x"}})"})
-    (void)Fields(PodSecurity::kRestricted, odd);
+  for (const char* odd : {"null", "7", "[]", R"({"spec": 7})", R"({"spec": {"containers": {}, "volumes": [7, null]}})"})
+    EXPECT_THAT(Fields(PodSecurity::kRestricted, odd), IsEmpty()) << odd << " has no container";
+  EXPECT_THAT(Fields(PodSecurity::kRestricted, R"({"spec": {"containers": [null, 7], "securityContext": "x"}})"),
+              ::testing::Contains("spec.securityContext.runAsNonRoot"))
+      << "what cannot be read is not taken for hardened";
 }
 
 }  // namespace

@@ -68,10 +68,12 @@ TEST(InboundTraffic, APolicyOfItsOwnLetsIn) {
 }
 
 TEST(InboundTraffic, TakesWhatIsOdd) {
-  for (const char* odd :
-       {"{}", R"({"kind":"Ingress","spec":7})", R"({"kind":"Service","spec":{"ports":7,"type":"NodePort"}})",
-        R"({"kind":"NetworkPolicy","spec":[]})"})
-    (void)CutOff({odd});
+  for (const char* odd : {"{}", R"({"kind":"Ingress","spec":7})", R"({"kind":"NetworkPolicy","spec":[]})"})
+    EXPECT_THAT(CutOff({odd}), IsEmpty()) << odd;
+  const auto cut = CutOff({R"({"kind":"Service","spec":{"ports":7,"type":"NodePort"}})"});
+  ASSERT_THAT(cut, SizeIs(1));
+  EXPECT_EQ(cut[0].sender, "external clients");
+  EXPECT_THAT(cut[0].ports, IsEmpty()) << "they are not known";
 }
 
 }  // namespace

@@ -154,7 +154,11 @@ TEST(RunnerLifetimeTest, AStoreOutlivesTheRunner) {
     controller.Now({"ns", "a"});
     runner.Run(1, stop.get_token());
   }
-  store.Progress(50);  // nobody is there to be told
+  std::uint64_t told = 0;
+  store.Subscribe([&](std::uint64_t seen) { told = seen; });
+  store.Progress(50);  // the runner's subscription comes first, and must do nothing
+  EXPECT_EQ(told, 50U);
+  EXPECT_EQ(store.seen(), 50U);
 }
 
 // Workers, a writer that feeds a store, and reconcilers that "write": a key is never on two workers, a reconciler

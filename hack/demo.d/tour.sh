@@ -129,11 +129,12 @@ check 'the node is put right, and qualifies again' becomes node/fr-par-2-a '.met
 heading '7. What tenants apply by themselves'
 kubectl patch sovereignregion france --type=merge \
   -p '{"spec":{"enforcement":"Enforce","images":{"registries":["registry.example"],"requireDigest":false},"podSecurity":"Unmanaged","hosting":{"taintOutsideNodes":true}}}' >/dev/null
+kubectl wait sovereignregion/france --for=condition=Ready --timeout=120s >/dev/null
 bind_to() {
   kubectl create --raw /api/v1/namespaces/acme/pods/unbound/binding \
     -f - <<<'{"apiVersion":"v1","kind":"Binding","metadata":{"name":"unbound"},"target":{"apiVersion":"v1","kind":"Node","name":"'"$1"'"}}'
 }
-check 'a pod with an image from elsewhere is denied' soon refused RP-301 kubectl run out -n acme --image=docker.io/library/nginx --dry-run=server
+check 'a pod with an image from elsewhere is denied' refused RP-301 kubectl run out -n acme --image=docker.io/library/nginx --dry-run=server
 tell "$(grep -o 'RP-301.*' <<<"$refusal")"
 check 'the self-test passed: each probe was denied by its own rule' \
   becomes sovereignregion/france '.status.conditions[?(@.type=="SelfTested")].reason' Proven

@@ -63,7 +63,7 @@ TEST_F(AuditTest, CountsWhatWouldBeRefused) {
 
 // The audit's interval is five minutes, and nothing here asks for an earlier one.
 TEST_F(AuditTest, APodShowsAndClearsByItsWatchEvents) {
-  Declare("Warn");
+  DeclareWithoutNetwork("Warn");
   const auto audited_at = [](const Json& now) { return now.value(Json::json_pointer("/status/audit/lastJudged"), ""); };
   ASSERT_TRUE(cluster().Await(api::kRegions, {"", region_}, [&](const Json& now) { return !audited_at(now).empty(); }));
   const Json allowed = Pod()["spec"]["containers"][0]["image"];
@@ -101,7 +101,7 @@ TEST_F(AuditTest, RecreatingAClassDoesNotEncryptItsVolumes) {
   ASSERT_TRUE(cluster().api().Create(kStorageClasses, "", plain.dump(), {}));
   // The policy of an earlier test's region outlasts its parameters by up to a second, and denies all volumes meanwhile.
   ASSERT_TRUE(AwaitServer([&] { return provision(id_ + "-old").has_value(); }));
-  Declare("Enforce", {{"storage", {{"classes", Json::array({id_})}, {"requireEncryption", true}}}});
+  DeclareWithoutNetwork("Enforce", {{"storage", {{"classes", Json::array({id_})}, {"requireEncryption", true}}}});
   EXPECT_TRUE(AwaitCount("RP-411", 1));
   const Json region = AwaitRegion("SelfTested", "True", "Proven");
   ASSERT_TRUE(region.is_object());
@@ -157,7 +157,7 @@ TEST_F(AuditTest, FollowsNamespacesThatJoin) {
 
 // The API server's copy of one, which admission let in.
 TEST_F(AuditTest, StaticPodsAreReported) {
-  Declare("Warn");
+  DeclareWithoutNetwork("Warn");
   Json mirror = Pod();
   mirror["metadata"]["name"] = "static-" + NodeName("a");
   mirror["metadata"]["annotations"]["kubernetes.io/config.mirror"] = "0123456789abcdef";
@@ -209,7 +209,7 @@ Json ReportSchema() {
 // Where the cluster has OpenReports, dashboards read what the audit found.
 TEST_F(AuditTest, WritesReports) {
   Serve({Definition(audit::kReports, ReportSchema())});
-  Declare("Warn");
+  DeclareWithoutNetwork("Warn");
   Json pod = Pod();
   pod["metadata"]["name"] = "good";
   pod["spec"]["schedulerName"] = "nobody";
@@ -256,7 +256,8 @@ TEST_F(AuditTest, WritesReports) {
 TEST_F(AuditTest, WritesReportsOfTheCluster) {
   Serve({Definition(audit::kClusterReports, ReportSchema())});
   const std::string name = id_ + "-class";
-  Declare("Warn", {{"storage", {{"classes", Json::array({name})}, {"provisioners", Json::array({"csi.example"})}}}});
+  DeclareWithoutNetwork(
+      "Warn", {{"storage", {{"classes", Json::array({name})}, {"provisioners", Json::array({"csi.example"})}}}});
   const Json of = rules::probe::StorageClass(name, "elsewhere.example");
   ASSERT_TRUE(cluster().api().Create(rules::probe::kStorageClasses, "", of.dump(), {}));
   AskAgain();

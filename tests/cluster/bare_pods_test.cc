@@ -26,7 +26,7 @@ class BarePodsTest : public GateTest {
     more["hosting"] = {{"locations", Json::array({location})},
                        {"taintOutsideNodes", true},
                        {"onLoss", {{"action", "Evict"}, {"gracePeriod", grace}, {"deadline", deadline}}}};
-    Declare(enforcement, more);
+    DeclareWithoutNetwork(enforcement, more);
     ASSERT_TRUE(cluster().AwaitList(api::kNodes, "", "", [](const std::vector<Json>& nodes) {
       return std::ranges::all_of(nodes, [](const Json& node) { return IsInARegion(node) || IsTainted(node); });
     })) << "pods may still start elsewhere";
@@ -172,8 +172,8 @@ TEST_P(DaemonSetTest, IsUpdatedToItsEnd) {
     Create(MakeRegion(region_ + "-other", id_, {Zone("other")}));
     ASSERT_TRUE(AwaitNodeLabel(NodeName("other"), api::kNodeRegionLabel, region_ + "-other"));
   }
-  Declare("Enforce", {{"images", {{"released", Json::array({kDigest, kOther})}}},
-                      {"hosting", {{"taintOutsideNodes", GetParam()}}}});
+  DeclareWithoutNetwork("Enforce", {{"images", {{"released", Json::array({kDigest, kOther})}}},
+                                    {"hosting", {{"taintOutsideNodes", GetParam()}}}});
   Json spec = Pod()["spec"];
   spec.erase("nodeSelector");
   const auto agent = [&] {
@@ -207,7 +207,7 @@ TEST_P(DaemonSetTest, IsUpdatedToItsEnd) {
 class PodAbroadTest : public BarePodsTest {
  protected:
   void EnforceWith(const std::string& grace_period, const std::string& deadline) {
-    Declare("Warn", {{"hosting", {{"onLoss", {{"gracePeriod", grace_period}, {"deadline", deadline}}}}}});
+    DeclareWithoutNetwork("Warn", {{"hosting", {{"onLoss", {{"gracePeriod", grace_period}, {"deadline", deadline}}}}}});
     ASSERT_TRUE(AwaitRegion("Ready", "True").is_object());
     ASSERT_TRUE(cluster().Create(MakeNamespace(Late())));
     Json pod = Pod();
@@ -277,7 +277,7 @@ TEST_F(BarePodsTest, LoadBalancersLeaveOutNodesAbroadUnlessOthersHaveSome) {
 }
 
 TEST_F(BarePodsTest, ANamespaceMayLeaveTheSelectorToTheServersOwnPlugin) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   Json pod = Pod();
   pod["spec"].erase("nodeSelector");
   Must({"kubectl", "label", "namespace", ns_, "rempart.dev/add-selector=false"});

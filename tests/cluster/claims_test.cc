@@ -7,7 +7,7 @@ namespace rempart::test::claims_test {
 namespace {
 
 TEST_F(GateTest, AClaimIsBoundToAVolumeOfItsClass) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   const kube::Resource volumes{"", "v1", "persistentvolumes", "PersistentVolume", false};
   const Json volume = {{"apiVersion", "v1"},
                        {"kind", "PersistentVolume"},

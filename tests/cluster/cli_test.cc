@@ -35,7 +35,7 @@ class CliTest : public GateTest {
 };
 
 TEST_F(CliTest, ChecksByTheRegionOfTheNamespace) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   Json pod = Pod();
   pod["spec"]["nodeName"] = NodeName("a");
   auto checked = Shell("$PLUGIN check - < '" + Write("good.json", pod.dump()) + "'");
@@ -58,7 +58,7 @@ TEST_F(CliTest, ChecksByTheRegionOfTheNamespace) {
 }
 
 TEST_F(CliTest, ChecksWhatHelmRenders) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   const std::string chart = "helm template rempart '" + SourceDir() + "/charts/rempart'";
   auto checked = Shell(chart + " --namespace " + ns_ + " | $PLUGIN check -");
   EXPECT_EQ(checked.code, 1) << checked.output;
@@ -72,7 +72,7 @@ TEST_F(CliTest, ChecksWhatHelmRenders) {
 
 TEST_F(CliTest, ChecksWhatKustomizeBuilds) {
   REMPART_FROM_1_36("pods are given the selector");
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   const std::string folder = LogPath(id_ + "-kustomize");
   ASSERT_EQ(Shell("mkdir '" + folder + "'").code, 0);
   files_.push_back(folder + "/kustomization.yaml");

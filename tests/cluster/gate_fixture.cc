@@ -67,11 +67,15 @@ void GateTest::Declare(const std::string& enforcement, const Json& more) {
                          {"network", {{"ranges", {"10.0.0.0/8"}}, {"loadBalancerClasses", {"metal.example/fr"}}}},
                          {"storage", {{"classes", Json::array({"local-fr"})}}}});
   region["spec"].merge_patch(more);
-  Create(region);
   ASSERT_TRUE(cluster().MergePatch(api::kNamespaces, {"", ns_},
                                    {{"metadata", {{"labels", {{"rempart.dev/region", region_}}}}}}));
-  ASSERT_TRUE(AwaitNodeLabel(NodeName("a"), api::kNodeRegionLabel, region_));
+  Create(region);
   AwaitGate();
+}
+
+void GateTest::DeclareWithoutNetwork(const std::string& enforcement, Json more) {
+  more["network"] = nullptr;
+  Declare(enforcement, more);
 }
 
 Json GateTest::Pod() const {
@@ -124,16 +128,10 @@ void GateTest::AwaitGate() {
   bad["spec"]["nodeSelector"] = nullptr;
   Json good = Pod();
   good["spec"]["nodeName"] = NodeName("a");
-  // The operator writes the bindings in the order of the gates, and the server takes them up together, once a second:
-  // where it has that of claims, it has those of pods, nodes, namespaces and services.
-  const Json claim = rules::probe::Claim("elsewhere");
-  std::set<std::string> against, nothing;
-  EXPECT_TRUE(AwaitServer([&] {
-    against = RulesAgainst(api::kPods, bad), nothing = RulesAgainst(api::kPods, good);
-    return !against.empty() && against.begin()->starts_with("RP-10") && nothing.empty() &&
-           RulesAgainst(rules::probe::kClaims, claim).contains("RP-401");
-  })) << "the gate is not shut: against the bad pod "
-      << ::testing::PrintToString(against) << ", against the good one " << ::testing::PrintToString(nothing);
+  AwaitPolicies();
+  EXPECT_THAT(RulesAgainst(api::kPods, bad), ::testing::Contains(::testing::StartsWith("RP-10")));
+  EXPECT_THAT(RulesAgainst(api::kPods, good), ::testing::IsEmpty());
+  EXPECT_THAT(RulesAgainst(rules::probe::kClaims, rules::probe::Claim("elsewhere")), ::testing::Contains("RP-401"));
 }
 
 api::SovereignRegion GateTest::Stored() {

@@ -23,6 +23,8 @@ class GateTest : public ClusterTest {
   // A region with nodes, images, storage and network declared, and what `more` says of its spec (a merge patch); the
   // test's namespace is put into it.
   void Declare(const std::string& enforcement, const Json& more = Json::object());
+  // Prefer this one: the rules on networks take most of the API server's time to compile a region's policies.
+  void DeclareWithoutNetwork(const std::string& enforcement, Json more = Json::object());
 
   Json Pod() const;  // that no rule is against
   // A subresource is the one of an object that is called "probe".
@@ -31,8 +33,7 @@ class GateTest : public ClusterTest {
   std::set<std::string> RulesAgainst(const kube::Resource& resource, const Json& object);
   static std::set<std::string> RulesNamed(const Result<kube::Reply>& reply);
   static void Collect(const std::string& text, std::set<std::string>& ids);
-  // Until a bad pod is noticed for its node, and a bad claim, and a good pod passes on one of the region's (which needs
-  // the parameters).
+  // AwaitPolicies, and then expects at once that a bad pod and a bad claim are noticed, and that a good pod passes.
   void AwaitGate();
   api::SovereignRegion Stored();  // the region as the server has it
 

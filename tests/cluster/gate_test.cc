@@ -38,7 +38,7 @@ TEST_F(GateTest, EnforceRefusesByNameAndLetsTheRestThrough) {
 }
 
 TEST_F(GateTest, ARefusalSpeaksTheLanguageOfTheRegion) {
-  Declare("Enforce", {{"language", "fr"}});
+  DeclareWithoutNetwork("Enforce", {{"language", "fr"}});
   Json pod = Pod();
   pod["spec"]["nodeName"] = NodeName("foreign");
   const auto refused = DryRun(api::kPods, pod);
@@ -49,8 +49,7 @@ TEST_F(GateTest, ARefusalSpeaksTheLanguageOfTheRegion) {
 
 // The server passes on one message, so that one names all.
 TEST_F(GateTest, ARefusalNamesEveryRuleThatIsBroken) {
-  Declare("Enforce");
-  AwaitGate();
+  DeclareWithoutNetwork("Enforce");
   const auto said = [&](const Json& pod) {
     const auto reply = DryRun(api::kPods, pod);
     EXPECT_FALSE(reply);
@@ -95,8 +94,7 @@ TEST_F(GateTest, ARefusalNamesEveryRuleThatIsBroken) {
 
 // A warning travels in a header, which takes no control characters, and the server shortens warnings that are long.
 TEST_F(GateTest, AWarningNamesEveryRuleThatIsBroken) {
-  Declare("Warn");
-  AwaitGate();
+  DeclareWithoutNetwork("Warn");
   const std::set<std::string> all = {"RP-101", "RP-301", "RP-302", "RP-303", "RP-407"};
   Json pod = Pod();
   pod["spec"]["nodeName"] = NodeName("foreign");
@@ -128,7 +126,7 @@ TEST_F(GateTest, LongListsAreAffordable) {
   std::vector<std::string> registries = {"registry.sas.example"};
   for (int i = 1; i < 100; ++i)
     registries.push_back(fmt::format("registry-{}.example/team/{}", i, std::string(150, 'r')));
-  Declare("Enforce", {{"images", {{"registries", registries}, {"requireRelease", false}}}});
+  DeclareWithoutNetwork("Enforce", {{"images", {{"registries", registries}, {"requireRelease", false}}}});
   Json pod = Pod();
   const Json one = pod["spec"]["containers"][0];
   pod["spec"]["containers"].clear();
@@ -147,7 +145,7 @@ TEST_F(GateTest, LongListsAreAffordable) {
 // Where the server can, the region's node label is added; what names another place is not mended.
 TEST_F(GateTest, APodWithoutTheLabelIsGivenIt) {
   REMPART_FROM_1_36("the server mutates by policy");
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   const std::string label(api::kNodeRegionLabel);
   const auto placed = [&](Json selector) -> Json {
     Json pod = Pod();
@@ -244,7 +242,7 @@ TEST_F(GateTest, TheServerHasNothingToSayOfThePolicies) {
 
 // Even a scheduler cannot put a tenant's pod on a foreign node.
 TEST_F(GateTest, BindingToAForeignNodeIsRefused) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   Json pod = Pod();
   pod["spec"]["schedulerName"] = "nobody";  // stays without a node
   Create(pod);
@@ -265,7 +263,7 @@ TEST_F(GateTest, BindingToAForeignNodeIsRefused) {
 }
 
 TEST_F(GateTest, EphemeralContainersAreHeldToTheImagesToo) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   Json pod = Pod();
   pod["spec"]["schedulerName"] = "nobody";
   Create(pod);
@@ -289,7 +287,7 @@ TEST_F(GateTest, EphemeralContainersAreHeldToTheImagesToo) {
 
 // A kubelet runs it from a file whatever is said here: to refuse its mirror would hide it. Nobody else makes one.
 TEST_F(GateTest, AKubeletMirrorsItsStaticPods) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   const std::string foreign = NodeName("foreign"), file = LogPath(id_ + "-mirror.json");
   Json mirror = Pod();
   mirror["spec"].erase("nodeSelector");
@@ -312,7 +310,7 @@ TEST_F(GateTest, AKubeletMirrorsItsStaticPods) {
 
 // The taint is on nodes of no region: another's are kept off by the selector alone.
 TEST_F(GateTest, TheTaintIsNotEnoughBesideAnotherRegion) {
-  Declare("Warn", {{"hosting", {{"taintOutsideNodes", true}}}});
+  DeclareWithoutNetwork("Warn", {{"hosting", {{"taintOutsideNodes", true}}}});
   Json plain = Pod();
   plain["spec"].erase("nodeSelector");
   const auto against = [&](const std::set<std::string>& rules) {
@@ -335,7 +333,7 @@ TEST_F(GateTest, TheTaintIsNotEnoughBesideAnotherRegion) {
 TEST_F(GateTest, WhatSomebodyEditsOrDeletesIsRestored) {
   REMPART_FROM_1_36("the server mutates by policy");
   constexpr int kRounds = 2;
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   struct Look {
     const kube::Resource& resource;
     std::string name;
@@ -384,7 +382,7 @@ TEST_F(GateTest, WhatSomebodyEditsOrDeletesIsRestored) {
 TEST_F(GateTest, ExemptNamespacesAreLeftAlone) {
   const std::string exempt = ns_ + "-exempt";
   Create(MakeNamespace(exempt));
-  Declare("Enforce", {{"exemptNamespaces", Json::array({exempt})}});
+  DeclareWithoutNetwork("Enforce", {{"exemptNamespaces", Json::array({exempt})}});
   ASSERT_TRUE(cluster().MergePatch(api::kNamespaces, {"", exempt},
                                    {{"metadata", {{"labels", {{"rempart.dev/region", region_}}}}}}));
   Json bad = Pod();
@@ -432,7 +430,7 @@ TEST_F(GateTest, FollowsTheRegion) {
 
 // By way of a subresource, labels are written as well; and a node that is not the region's could say that it is.
 TEST_F(GateTest, NoNodeOrNamespaceIsRelabelledBehindTheGate) {
-  Declare("Enforce", {{"access", {{"nodeIdentity", {"user:cloud"}}}}});
+  DeclareWithoutNetwork("Enforce", {{"access", {{"nodeIdentity", {"user:cloud"}}}}});
   const auto relabel = [&](const kube::Resource& resource, const std::string& name, std::string_view label,
                            const std::string& value, const std::string& subresource) -> std::string {
     const Json patch = {{"metadata", {{"labels", {{std::string(label), value}}}}}};
@@ -459,7 +457,7 @@ TEST_F(GateTest, NoNodeOrNamespaceIsRelabelledBehindTheGate) {
 // Until the operator has looked at it, which it may be away for.
 TEST_F(GateTest, ANodeThatJoinsIsTaintedFromTheFirstMoment) {
   REMPART_FROM_1_36("the server mutates by policy");
-  Declare("Enforce", {{"hosting", {{"taintOutsideNodes", true}}}});
+  DeclareWithoutNetwork("Enforce", {{"hosting", {{"taintOutsideNodes", true}}}});
   const auto taints_of = [&](const Json& taints) -> Json {
     Json node = MakeNode(NodeName("joins"), "de-fra", "de-fra-1", "");
     node["spec"]["taints"] = taints;
@@ -480,7 +478,7 @@ TEST_F(GateTest, ANodeThatJoinsIsTaintedFromTheFirstMoment) {
 
 // A StatefulSet's claims are made by a controller of the cluster, as whoever wrote the template wants them.
 TEST_F(GateTest, AControllerMakesNoClaimThatSaysItIsBound) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   Json claim = rules::probe::Claim("local-fr");
   claim["metadata"] = {{"name", "data"}, {"annotations", {{std::string(rules::kBindCompleted), "yes"}}}};
   const Json set = {{"apiVersion", "apps/v1"},
@@ -526,7 +524,7 @@ TEST_F(GateTest, NoNetworksByWayOfABindingOrAStatus) {
 
 // Kubernetes binds a volume that names a claim to it whatever the classes of both are.
 TEST_F(GateTest, NoVolumeOfAnotherClassForAClaimOfTheRegion) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   Json volume = rules::probe::Volume("", "");
   volume["metadata"]["name"] = id_ + "-abroad";
   volume["spec"].erase("storageClassName");
@@ -542,7 +540,7 @@ TEST_F(GateTest, NoVolumeOfAnotherClassForAClaimOfTheRegion) {
 
 // Where the taint keeps pods in, those that tolerate it have to be held by the selector.
 TEST_F(GateTest, TolerationsCountWhereTheTaintIsAtStake) {
-  Declare("Warn", {{"hosting", {{"taintOutsideNodes", true}}}});
+  DeclareWithoutNetwork("Warn", {{"hosting", {{"taintOutsideNodes", true}}}});
   Json agent = Pod();
   agent["spec"]["tolerations"] = Json::array({{{"operator", "Exists"}}});
   EXPECT_EQ(RulesAgainst(api::kPods, agent), std::set<std::string>{});
@@ -552,7 +550,7 @@ TEST_F(GateTest, TolerationsCountWhereTheTaintIsAtStake) {
 
 // Kubernetes takes the class of a claim from the old annotation first.
 TEST_F(GateTest, AClaimHasOneClass) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   Json claim = rules::probe::Claim("local-fr");
   claim["metadata"]["namespace"] = ns_;
   EXPECT_EQ(RulesAgainst(rules::probe::kClaims, claim), std::set<std::string>{});

@@ -67,7 +67,7 @@ TEST_F(GuardTest, ANamespaceHasBothAndGetsThemBack) {
 // By the API server itself, so that there is no moment, and no dead operator, in which pods could do more.
 TEST_F(GuardTest, ANamespaceThatComesHasItsLevelFromTheBeginning) {
   REMPART_FROM_1_36("the server mutates by policy");
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   const auto made = [&](const Json& labels, const std::string& name) -> Json {
     const Json ns = {{"apiVersion", "v1"}, {"kind", "Namespace"}, {"metadata", {{"name", name}, {"labels", labels}}}};
     const auto reply = cluster().api().Create(api::kNamespaces, "", ns.dump(), {}, "dryRun=All");

@@ -47,7 +47,7 @@ TEST_F(PodSecurityTest, FixturesGetTheVerdictsThatTheyDeclare) {
   ASSERT_GT(pass.size(), 10u);
   ASSERT_GT(fail.size(), 50u);
 
-  Declare("Warn");
+  DeclareWithoutNetwork("Warn");
   ASSERT_TRUE(
       cluster().MergePatch(api::kNamespaces, {"", ns_},
                            {{"metadata", {{"labels", {{"pod-security.kubernetes.io/enforce", "restricted"}}}}}}));

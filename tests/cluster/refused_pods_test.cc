@@ -27,7 +27,7 @@ class RefusedPodsTest : public GateTest {
 };
 
 TEST_F(RefusedPodsTest, EveryKindSaysWhyUntilItIsFixed) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   const std::pair<const char*, Json> kinds[] = {{"deploy", {{"deployment", Json::object()}}},
                                                 {"stateful", {{"statefulSet", {{"serviceName", "x"}}}}},
                                                 {"daemon", {{"daemonSet", Json::object()}}},
@@ -63,7 +63,7 @@ TEST_F(RefusedPodsTest, EveryKindSaysWhyUntilItIsFixed) {
 }
 
 TEST_F(RefusedPodsTest, AVolumeClaimThatIsRefusedIsNamed) {
-  Declare("Enforce");
+  DeclareWithoutNetwork("Enforce");
   const Json claim = {{"metadata", {{"name", "data"}}},
                       {"spec",
                        {{"storageClassName", "abroad"},

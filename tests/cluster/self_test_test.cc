@@ -115,7 +115,7 @@ TEST_F(SelfTestTest, AProbeThatGetsInIsNamedAndTheRegionIsNotReady) {
 }
 
 TEST_F(SelfTestTest, NamespacesInNoRegionAreCountedAndNamed) {
-  Declare("Warn");
+  DeclareWithoutNetwork("Warn");
   const auto is = [&](const char* governed, bool listed) {
     return cluster()
         .Await(api::kRegions, {"", region_},

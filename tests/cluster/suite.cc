@@ -11,6 +11,8 @@ namespace rempart::test {
 namespace {
 
 const std::string kSource = SourceDir();
+// Beside a compiler, an API server can take a minute to accept all of a region's admission policies.
+constexpr auto kPoliciesLoad = std::chrono::minutes(3);
 
 // How often it has said that our definitions are not there.
 std::size_t SaysMissing(const Process& op) {
@@ -133,17 +135,25 @@ Json ClusterTest::AwaitWorkload(const std::string& name, const std::string& cond
 }
 
 Json ClusterTest::AwaitRegion(const std::string& condition, const std::string& status, const std::string& reason) {
-  // Beside a compiler, an API server can take a minute to accept all of a region's admission policies.
-  constexpr auto kLimit = std::chrono::minutes(3);
   Json last;
   const auto is_reached = [&](const Json& now) {
     last = ConditionOf(now, condition);
     return HasCondition(now, condition, status, reason);
   };
-  const auto region = cluster().Await(api::kRegions, {"", region_}, is_reached, kLimit);
+  const auto region = cluster().Await(api::kRegions, {"", region_}, is_reached, kPoliciesLoad);
   // The summary of a run shows only the start of a test's first failure.
   if (!region) ADD_FAILURE() << last.dump();
   return region.value_or(Json());
+}
+
+void ClusterTest::AwaitPolicies() {
+  Json tested;
+  const auto is_in_effect = [&](const Json& now) {
+    tested = ConditionOf(now, "SelfTested");
+    return tested.is_object() && tested["observedGeneration"] == now["metadata"]["generation"] &&
+           tested["status"] != "False" && tested["reason"] != "Pending";
+  };
+  EXPECT_TRUE(cluster().Await(api::kRegions, {"", region_}, is_in_effect, kPoliciesLoad)) << tested;
 }
 
 bool ClusterTest::AwaitNodeLabel(const std::string& node, std::string_view label, const std::string& value,

@@ -65,8 +65,8 @@ class Cluster {
   std::unique_ptr<kube::Api> api_;
 };
 
-// The server's own caches take a moment to see policies, bindings and parameters, and nothing tells when they have:
-// asks until it is so, 60 s at most.
+// Asks until it is so, 60 s at most. For what no status reports, such as the server's cache of namespaces, or a test's
+// own policy. For a region's policies, wait for its status instead.
 bool AwaitServer(const std::function<bool()>& is);
 
 // status.conditions[type]; null where there is none.

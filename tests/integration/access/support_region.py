@@ -12,6 +12,7 @@ from lib.api import VERSION, Api, Object, Response
 from lib.cluster import Cluster
 from lib.process import Process
 from lib.wait import wait_until
+from lib.workloads import wait_for_policies
 
 CORE = "/api/v1/namespaces/acme"
 ACCOUNTS = f"{CORE}/serviceaccounts"
@@ -97,8 +98,9 @@ class Region:
         self._configured = None
         self.api.patch("SovereignRegion", "france", [{"op": "replace", "path": "/spec", "value": region_spec(mode, support, max_duration)}])
         with self.cluster.start_operator(as_chart=True) as operator:
-            self._wait_for_mode(mode)
-            self._wait_for_support_policies(support, max_duration)
+            wait_for_policies(self.api)
+            self._assert_mode(mode)
+            self._assert_support_policies(support, max_duration)
             yield operator
 
     def configure(self, mode: str, support: bool = True, max_duration: str | None = "2h") -> None:
@@ -108,27 +110,24 @@ class Region:
                 operator.kill()
             self._configured = (mode, support, max_duration)
 
-    def _wait_for_mode(self, mode: str) -> None:
+    def _assert_mode(self, mode: str) -> None:
         def mode_of(response: Response, rule: str) -> str:
             return "Enforce" if response.denied(rule) else "Warn" if rule in str(response.warnings) else "Audit"
 
-        # The operator writes this binding last.
-        self.api.wait_for("ValidatingAdmissionPolicyBinding", "france.nodeproxy.rempart.dev",
-                          lambda binding: ("Deny" if mode == "Enforce" else mode) in binding["spec"]["validationActions"])
         pod = {"metadata": {"name": "web"}, "spec": {"nodeName": "dublin", "containers": [{"name": "web", "image": "web"}]}}
-        wait_until(f"{mode} for pods", lambda: mode_of(self.send("POST", f"{CORE}/pods?dryRun=All", pod), "RP-101") == mode)
-        wait_until(f"{mode} for exec", lambda: mode_of(self.enter(user="bob"), "RP-703") == mode)
-        wait_until(f"{mode} for nodes/proxy", lambda: mode_of(self.proxy("pods"), "RP-713") == mode)
+        assert mode_of(self.send("POST", f"{CORE}/pods?dryRun=All", pod), "RP-101") == mode
+        assert mode_of(self.enter(user="bob"), "RP-703") == mode
+        assert mode_of(self.proxy("pods"), "RP-713") == mode
 
-    def _wait_for_support_policies(self, support: bool, max_duration: str | None) -> None:
+    def _assert_support_policies(self, support: bool, max_duration: str | None) -> None:
         denial = "RP-708" if support else "reserved for support access"
-        wait_until("the policy for tokens", lambda: self.take_token(OLD_ACCOUNT, user="dual").denied(denial))
+        assert self.take_token(OLD_ACCOUNT, user="dual").denied(denial)
         if not support:
             self.api.wait_for_deletion("ValidatingAdmissionPolicy", "france.supportpods.rempart.dev")
             return
-        wait_until("the policy for pods", lambda: self.pod_as(OLD_ACCOUNT).denied("RP-712"))
+        assert self.pod_as(OLD_ACCOUNT).denied("RP-712")
         long = account(name_ending_in(7 * HOUR))  # only the default maxDuration allows it
-        wait_until("maxDuration", lambda: self.send("POST", f"{ACCOUNTS}?dryRun=All", long, "alice").ok == (max_duration is None))
+        assert self.send("POST", f"{ACCOUNTS}?dryRun=All", long, "alice").ok == (max_duration is None)
 
     def label_namespace(self, namespace: str, region: str | None) -> None:
         self.api.patch("Namespace", namespace, {"metadata": {"labels": {"rempart.dev/region": region}}})

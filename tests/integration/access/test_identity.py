@@ -128,9 +128,9 @@ def test_one_policy_checks_a_pod_and_its_login_also_in_a_pause(site: Site) -> No
     site.api.create(pod("running", pod_spec(nodeSelector=IN_REGION)), "acme")
     wait_until("the merged policy", lambda: policies_that_deny() == {"france.pods.rempart.dev"})
     site.cluster.rempart("pause", "france", "--for", "1h", "--reason", "a test")
-    wait_until("the pause", lambda: policies_that_deny() == {"france.pausedpods.rempart.dev"})
+    assert policies_that_deny() == {"france.pausedpods.rempart.dev"}
     site.cluster.rempart("resume", "france")
-    wait_until("the end of the pause", lambda: policies_that_deny() == {"france.pods.rempart.dev"})
+    assert policies_that_deny() == {"france.pods.rempart.dev"}
     site.api.delete("Pod", "running", "acme", gracePeriodSeconds=0)
 
 

@@ -84,7 +84,7 @@ class Shop:
 
     def deploy(self, namespace: str, version: str) -> None:
         due = self.due(namespace, version)
-        wait_until("the admission of the image", lambda: dry_run(self.api, pod("try", pod_spec(due["vendor.web.web.image"])), namespace).ok)
+        dry_run(self.api, pod("try", pod_spec(due["vendor.web.web.image"])), namespace).checked()
         self.cluster.run(self.helms[namespace], "upgrade", "--install", "shop", due["vendor.web.chart"], "-n", namespace, "-f", "-",
                          stdin=due["vendor.web.web.yaml"], env={"HOME": self.supplier.folder})
 

@@ -189,8 +189,6 @@ def test_everything_agrees_on_an_exception_until_it_ends(api: Api, site: Site) -
         return site.cluster.rempart("check", "-n", "waived", "-", stdin=manifest, status=None).status
 
     site.waive("--rule", "RP-301", "-n", "waived", "--workload", "deployment/db", "--for", "30d")
-    # A busy API server compiles the policies for longer than the command waits.
-    wait_until("the exception", lambda: dry_run(api, workload("Deployment", "db", pod_spec(FOREIGN)), "waived").ok)
     api.create(workload("Deployment", "db", pod_spec(FOREIGN)), "waived")
     wait_for_rollout(api, "Deployment", "db", "waived")
     assert dry_run(api, workload("Deployment", "db-backup", pod_spec(FOREIGN)), "waived").denied("RP-301")

@@ -13,7 +13,6 @@ from lib.key_service import KeyService
 from lib.pages import yaml_block
 from lib.paths import SAMPLES
 from lib.supplier import custom_resource
-from lib.wait import wait_until
 from lib.workloads import dry_run, pod, pod_spec, wait_for_current, workload
 
 NAMESPACES = ("staging", "acme")
@@ -130,7 +129,7 @@ def test_kustomization_follows_a_channel_as_documented(cluster: Cluster, git: Gi
 
     def sync_when_due(namespace: str, version: str) -> dict[str, str]:
         api.wait_for_field("ConfigMap", "rempart-variables", f"data.{namespace}_vendor_web_version", version, "flux-system")
-        wait_until("the admission of the image", lambda: dry_run(api, pod("try", pod_spec(supplier.image(version))), namespace).ok)
+        dry_run(api, pod("try", pod_spec(supplier.image(version))), namespace).checked()
         return {name.split("/")[1]: action for name, action in application.sync().items()}
 
     assert set(application.sync().values()) == {"skipped"}

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 
-from lib.api import Object, Response, field, load
+from lib.api import Object, Response, load
 from lib.chart import NAMESPACE
 from lib.cluster import Cluster
 from lib.paths import ROOT, SAMPLES, temp_dir
@@ -48,7 +48,8 @@ class Installation:
         wait_for_current(self.api, "TenantWorkload", "web", namespace="acme")
         self.follow("README.md", "kubectl label namespace acme", 1)
         self.follow("docs/operating.md", "kubectl patch sovereignregion")
-        self.wait_for_denial()
+        wait_for_current(self.api, "SovereignRegion", "france")
+        assert self._try_pod_abroad().denied("RP-101")
 
     def shell(self, commands: str, **options: Any) -> str:
         return self.cluster.run("bash", "-e", "-o", "pipefail", "-c", commands, cwd=self.folder, **options).output
@@ -85,11 +86,6 @@ def test_restart_moves_an_older_daemon_set_into_the_region(docs: Installation) -
     if not docs.api.mutates():
         pytest.skip("this API server has no MutatingAdmissionPolicy to add the node selector")
 
-    def adds_selector() -> bool:
-        changed = docs.api.patch("DaemonSet", "agent", {"spec": {"template": {"metadata": {"annotations": {"try": "1"}}}}}, "acme", dryRun="All")
-        return any("rempart" in label for label in field(changed, "spec.template.spec.nodeSelector", {}))
-
-    wait_until("the API server to load the mutating policy", adds_selector)
     docs.shell(printed("docs/troubleshooting.md", "kubectl rollout restart daemonset").replace("NAMESPACE", "acme").replace("NAME", "agent"))
     wait_for_rollout(docs.api, "DaemonSet", "agent", "acme")
     docs.api.wait_for_field("DaemonSet", "agent", "status.desiredNumberScheduled", 3, "acme")

@@ -32,6 +32,16 @@ def wait_for_current(api: Api, kind: str, name: str, type_: str = "Ready", names
     api.wait_for(kind, name, current, namespace, what=f"to be {type_}")
 
 
+def wait_for_policies(api: Api, region: str = "france") -> None:
+    """Waits until the API server answers by the region's present spec. The region need not be Ready: it may have no node."""
+    def in_effect(resource: Object) -> bool:
+        tested = condition(resource, "SelfTested")
+        is_current = tested.get("observedGeneration") == resource["metadata"]["generation"]
+        return is_current and tested["status"] != "False" and tested["reason"] != "Pending"
+
+    api.wait_for("SovereignRegion", region, in_effect, what="to have its policies in effect")
+
+
 def wait_for_rollout(api: Api, kind: str, name: str, namespace: str) -> Object:
     """Like `kubectl rollout status`. Returns the workload."""
     def complete(resource: Object) -> bool:

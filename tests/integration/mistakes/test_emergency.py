@@ -120,11 +120,11 @@ def test_pause_needs_neither_the_operator_nor_the_parameters(live: LiveRegion, c
     scale_operator(live, 0)
     live.cluster.rempart(*PAUSE)
     unhardened = pod("try", {"containers": [{"name": "app", "image": FOREIGN}]})
-    live.wait("a warning", lambda: (answer := dry_run(live.api, unhardened, "acme")).ok and "RP-301" in str(answer.warnings))
+    assert (answer := dry_run(live.api, unhardened, "acme")).ok and "RP-301" in str(answer.warnings)
     assert live.try_pod(hostPID=True).denied("PodSecurity")
     assert_placement_is_enforced(live)
     live.cluster.rempart("resume", "france")
-    live.wait("a denial", lambda: live.try_pod(FOREIGN).denied("RP-301") and dry_run(live.api, unhardened, "acme").denied("PodSecurity"))
+    assert live.try_pod(FOREIGN).denied("RP-301") and dry_run(live.api, unhardened, "acme").denied("PodSecurity")
 
     live.api.delete("CustomResourceDefinition", "perimeterparameters.rempart.dev")
     live.api.wait_for_deletion("CustomResourceDefinition", "perimeterparameters.rempart.dev")
@@ -134,7 +134,7 @@ def test_pause_needs_neither_the_operator_nor_the_parameters(live: LiveRegion, c
     live.wait("the region to fail closed", lambda: live.try_pod().denied("no params found"))
     live.assert_platform_is_admitted()
     live.cluster.rempart(*PAUSE)
-    live.wait("an admission", lambda: live.try_pod().ok)
+    live.try_pod().checked()
     assert_placement_is_enforced(live)
 
 
@@ -171,7 +171,7 @@ def test_only_admins_pause_and_the_pause_ends_by_itself(live: LiveRegion, cleanu
     admin, other = editor_of_regions(live, cleanup, "admins"), editor_of_regions(live, cleanup, "others")
     assert "RP-702" in other.rempart(*PAUSE, status=2).stderr
     admin.rempart(*PAUSE)
-    live.wait("a warning", lambda: live.try_pod(FOREIGN).ok)
+    live.try_pod(FOREIGN).checked()
     assert "RP-702" in other.rempart("resume", "france", status=2).stderr
     admin.rempart("pause", "france", "--for", "4s", "--reason", "nearly done")
     live.wait_until_green()

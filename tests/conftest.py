@@ -16,6 +16,7 @@ from lib.api import Api  # noqa: E402
 from lib.cluster import Cluster  # noqa: E402
 from lib.paths import extend_path, temp_dir  # noqa: E402
 from lib.process import Process, interrupt_on_sigterm  # noqa: E402
+from lib.sampling import left_out, seed_of_run  # noqa: E402
 
 SEED = int(os.environ.get("TEST_SEED") or random.randrange(1, 100_000))
 FINISHED_LOGS = pytest.StashKey[dict[Path, int]]()
@@ -27,6 +28,16 @@ def pytest_configure() -> None:
     # A command that is given no cluster must not reach the developer's.
     os.environ["KUBECONFIG"] = str(temp_dir() / "no-kubeconfig")
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """In the default run, deselects most cases of tests/variations.txt."""
+    def name(item: pytest.Item) -> str:
+        return f"{item.path.stem}/{item.name}"
+
+    skipped = left_out(items[0].path.parent.name, map(name, items), seed_of_run()) if items else set()
+    config.hook.pytest_deselected(items=[item for item in items if name(item) in skipped])
+    items[:] = [item for item in items if name(item) not in skipped]
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -5,7 +5,7 @@ A file that was moved counts as what it was, unless more differs than where thin
 comments, #include lines, the text of string literals and the namespaces that names are written with. Without BASE in the clone's
 history every file counts.
 
-Usage: new_code.py [--added] PATTERN...       prints them; --added: only those that BASE did not have
+Usage: new_code.py [--added] [--since=COMMIT] PATTERN...       prints them; --added: only those that BASE did not have; --since: another BASE
 """
 import re
 import subprocess
@@ -79,10 +79,14 @@ def new_code(*patterns: str, added_only: bool = False, base: str = BASE) -> set[
     }
 
 
+def since_argument(default: str) -> str:
+    return next((one.removeprefix("--since=") for one in sys.argv[1:] if one.startswith("--since=")), default)
+
+
 def main() -> int:
     arguments = sys.argv[1:]
     added_only = "--added" in arguments
-    for name in sorted(new_code(*(one for one in arguments if one != "--added"), added_only=added_only)):
+    for name in sorted(new_code(*(one for one in arguments if not one.startswith("--")), added_only=added_only, base=since_argument(BASE))):
         print(name)
     return 0
 

@@ -5,8 +5,9 @@ A header is looked at in the sources that include it; a new one that none of the
 that passed is not looked at again until it, a header of ours that it includes, a .clang-tidy, the tool or the compiler's
 command changes: stamps named after a hash of all these are kept in the cache folder, for every checkout.
 
-Usage: tidy.py [--new] CLANG_TIDY BUILD_DIR STAMPS       exit status 1 when a check failed
-  --new  only what is new or changed since FAST_TIDY_BASE of new_code.py
+Usage: tidy.py [--new] [--since=COMMIT] CLANG_TIDY BUILD_DIR STAMPS       exit status 1 when a check failed
+  --new    only what is new or changed since FAST_TIDY_BASE of new_code.py
+  --since  only what is new or changed since that commit
 """
 import hashlib
 import json
@@ -20,7 +21,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
-from new_code import BASE, FAST_TIDY_BASE, ROOT, all_files, has_base, new_code
+from new_code import BASE, FAST_TIDY_BASE, ROOT, all_files, has_base, new_code, since_argument
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 PRECOMPILED = re.compile(
@@ -146,11 +147,11 @@ def forget_old(stamps: Path) -> None:
 
 
 def main() -> int:
-    only_new = sys.argv[1] == "--new"
+    base = since_argument(FAST_TIDY_BASE if "--new" in sys.argv else BASE)
+    only_new = base != BASE
     program, build, stamps = sys.argv[-3:]
     Path(stamps).mkdir(parents=True, exist_ok=True)
     tidy = Tidy(program, without_precompiled(Path(build).resolve()), Path(stamps), new_code("*.cc", "*.h"))
-    base = FAST_TIDY_BASE if only_new else BASE
     if not has_base(base):
         print(f"this clone does not have {base[:12]}, since which code is to be clean: every file is looked at")
     # Which findings count does not depend on --new, so both kinds of run share their stamps.

@@ -48,7 +48,7 @@ class LiveRegion:
     def install(self) -> None:
         """Starts over with a new cluster. With `kms`, it has the wrapped store."""
         self.close()
-        self.cluster = self._stack.enter_context(Cluster("mistakes", nodes=False, env={"CLUSTER_NICE": None}))  # it must compile many policies
+        self.cluster = self._stack.enter_context(Cluster("mistakes", nodes=False))
         self.api, self.folder, self.runner = self.cluster.api, temp_dir("admin"), PodRunner(self.cluster)
         self._stack.callback(self.runner.stop)
         self.supplier = self._stack.enter_context(Supplier(self.cluster))

@@ -15,6 +15,7 @@ from lib.chart import NAMESPACE
 from lib.checks import VIOLATED
 from lib.cloud_kms import ScalewayKms
 from lib.paths import log_dir
+from lib.sampling import SAMPLED
 from lib.wait import TIMEOUT
 
 SELECTION = os.environ.get("MISTAKES", "")
@@ -45,7 +46,7 @@ def select(names: list[str]) -> list[list[str]]:
     rng = random.Random(int(os.environ.get("TEST_SEED") or 1))
     groups = [[name for name in names if name.startswith(word)] for word in sorted({name.split()[0] for name in names})]
     if not SELECTION:
-        return [case for _ in range(3) for case in (*([name] for name in rng.sample(names, 8)), draw_pair(groups, rng))]
+        return [case for _ in range(1 if SAMPLED else 3) for case in (*([name] for name in rng.sample(names, 8)), draw_pair(groups, rng))]
     if SELECTION.startswith("pairs="):
         return [draw_pair(groups, rng) for _ in range(int(SELECTION.removeprefix("pairs=")))]
     if " + " in SELECTION:

@@ -12,14 +12,14 @@ from lib.paths import ROOT
 from lib.wait import wait_until
 
 FEATURES = sorted({case.parent.name for case in ROOT.glob("tests/integration/*/test_*.py")})
-PASSING_GTEST = """echo '{"testsuites": [{"testsuite": [{"result": "COMPLETED"}]}]}' >"${1#*json:}\""""
+PASSING_GTEST = """[ "$1" != --gtest_list_tests ] || exit 0; echo '{"testsuites": [{"testsuite": [{"result": "COMPLETED"}]}]}' >"${1#*json:}\""""
 
 
 class Checkout:
     def __init__(self, root: Path) -> None:
         self.root = root
         shutil.copytree(ROOT / "hack", root / "hack")
-        for name in ("hack/bootstrap", "hack/build", "hack/cluster", "tests/cluster/rights.py"):
+        for name in ("hack/bootstrap", "hack/build", "hack/cluster", "tests/cluster/rights.py", "tests/integration/lib/sampling.py"):
             self.stub(name, "")
         for name in ("demo", "clients", "verify"):
             self.stub(f"hack/{name}", f"echo '{name}: 1 checks passed, 0 failed'")
@@ -40,6 +40,9 @@ class Checkout:
     def cases(self, feature: str, *lines: str) -> None:
         self.stub(f"tests/integration/{feature}/test_stub.py", "\n".join(("import os, pytest", *lines)))
 
+    def calls(self, program: str) -> list[str]:
+        return (self.root / f"{program}-calls").read_text().splitlines()
+
     def start(self, *suites: str, **variables: str) -> subprocess.Popen[str]:
         env = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "HOME": str(self.root), "TEST_TIMEOUT": "120", **variables}
         return subprocess.Popen(["hack/test", *suites], cwd=self.root, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
@@ -58,8 +61,57 @@ def checkout(tmp_path: Path) -> Checkout:
 
 
 def test_default_run_has_every_feature_folder(checkout: Checkout) -> None:
-    output = checkout.expect(0, r" passed, 0 failed, 1 skipped$")
+    output = checkout.expect(0, r" passed, 0 failed, 2 skipped$")
     assert {feature for feature in FEATURES if f"== {feature}: 1 passed" not in output} == {"package", "dockerfile", "release", "keycloak"}
+
+
+def test_only_ci_waits_for_clang_tidy(checkout: Checkout) -> None:
+    checkout.stub("hack/verify", "echo \"$*\" >>verify-calls; echo 'verify: 1 checks passed, 0 failed'")
+    checkout.expect(0, " 0 failed")
+    assert checkout.calls("verify") == ["--fast --without=tidy"]
+    assert "TEST_TIDY=1" in (ROOT / ".ci/run").read_text()
+    checkout.expect(0, " 0 failed", TEST_TIDY="1")
+    assert checkout.calls("verify")[-1] == "--fast"
+
+
+def test_run_ends_with_its_slowest_suites_and_tests(checkout: Checkout) -> None:
+    tests = '{"classname": "A", "name": "Fast", "time": "1.2s"}, {"classname": "A", "name": "Slow", "time": "70s"}'
+    tests = tests.replace("}", ', "result": "COMPLETED"}')
+    checkout.stub("build/bin/unit_stub", f"""echo '{{"testsuites": [{{"testsuite": [{tests}]}}]}}' >"${{1#*json:}}\"""")
+    checkout.expect(0, r"slowest suites: .*unit \d+ s.*slowest tests:\n +70 s  unit/A.Slow\n.* 1 s  unit/A.Fast\n", "unit", "keys")
+
+
+@pytest.fixture
+def domains(checkout: Checkout) -> Checkout:
+    """A committed checkout with the unit programs a, b and c. The tests of b include a header of a."""
+    checkout.stub("hack/build", 'echo "$*" >>build-calls')
+    checkout.stub("hack/verify", "echo \"$*\" >>verify-calls; echo 'verify: 1 checks passed, 0 failed'")
+    checkout.stub("bin/ninja", r"printf 'bin/%s: CXX_EXECUTABLE_LINKER\n' unit_a unit_b unit_c")
+    checkout.stub("operator/a/plan.cc", "")
+    checkout.stub(".gitignore", "/build\n*-calls")
+    for name, text in {"a": "TEST(Plan, Works)", "b": '#include "operator/a/plan.h"\nTEST_F(Reader, Works)', "c": "TEST(Other, Works)"}.items():
+        checkout.stub(f"tests/unit/{name}/one_test.cc", text)
+        checkout.stub(f"build/bin/unit_{name}", f'{PASSING_GTEST}\necho "{name} $4" >>unit-calls')
+    for command in (["init"], ["add", "."], ["-c", "user.name=a", "-c", "user.email=a@example.org", "commit", "-m", "first"]):
+        subprocess.run(["git", *command], cwd=checkout.root, check=True, capture_output=True)
+    return checkout
+
+
+@pytest.mark.parametrize(("name", "built", "ran"), [("a", "unit_a", ["a *"]), ("unit_c", "unit_c", ["c *"]), ("Reader.*", "unit_b", ["b Reader.*"]),
+                                                    ("*Works", "all", ["a *Works", "b *Works", "c *Works"])])
+def test_unit_builds_only_the_program_that_it_needs(domains: Checkout, name: str, built: str, ran: list[str]) -> None:
+    domains.expect(0, " 0 failed", f"unit/{name}")
+    assert domains.calls("build") == [built]
+    assert sorted(call.replace("--gtest_filter=", "") for call in domains.calls("unit")) == ran
+
+
+def test_quick_runs_what_a_change_touches(domains: Checkout) -> None:
+    domains.stub("operator/a/plan.cc", "// edited")
+    domains.expect(0, "unit programs: unit_a unit_b; .*== demo: 1 passed", "quick")
+    assert {"all", "unit_c"}.isdisjoint(domains.calls("build")[0].split()) and len(domains.calls("unit")) == 2
+    assert re.fullmatch(r"--since=\w+ conflicts http-library layers layout tidy", domains.calls("verify")[0])
+    domains.stub("hack/demo", "exit 1")
+    domains.expect(1, "failed: demo: story", "quick")
 
 
 def test_suite_dropped_for_time_fails_the_default_run_only(checkout: Checkout) -> None:

@@ -15,7 +15,7 @@ using ::testing::HasSubstr;
 class RegistrationTest : public GateTest {
  protected:
   void Begin(const Json& more) {
-    DeclareWithoutNetwork("Enforce", more);
+    Declare("Enforce", more);
     node_ = MakeNode(NodeName("self"), id_, Zone("a"), "kwok://self");
     node_["metadata"].erase("annotations");  // a simulated kubelet would overwrite its ids
     made_nodes_.push_back(NodeName("self"));

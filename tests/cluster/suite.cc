@@ -151,7 +151,7 @@ void ClusterTest::AwaitPolicies() {
   const auto is_in_effect = [&](const Json& now) {
     tested = ConditionOf(now, "SelfTested");
     return tested.is_object() && tested["observedGeneration"] == now["metadata"]["generation"] &&
-           tested["status"] != "False" && tested["reason"] != "Pending";
+           tested["reason"] != "GateNotWritten" && tested["reason"] != "Pending";
   };
   EXPECT_TRUE(cluster().Await(api::kRegions, {"", region_}, is_in_effect, kPoliciesLoad)) << tested;
 }

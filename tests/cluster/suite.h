@@ -57,7 +57,7 @@ class ClusterTest : public ::testing::Test {
   Json AwaitWorkload(const std::string& name, const std::string& condition, const std::string& status,
                      const std::string& reason = "");
   Json AwaitRegion(const std::string& condition, const std::string& status, const std::string& reason = "");
-  // Waits until the API server answers by the region's present spec. The region need not be Ready.
+  // Waits until the API server answers by the region's present spec. Its self-test need not pass.
   void AwaitPolicies();
   // value: "" for none. The region's label, which stays for a while on a node that the region lost, counts as none
   // then.

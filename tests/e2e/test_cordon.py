@@ -7,8 +7,9 @@ from framework.node import POD_TIMEOUT
 from framework.real_cluster import RealCluster
 from framework.tenant import Tenant
 from lib.api import Api, Response, field
-from lib.checks import VIOLATED
+from lib.checks import HOLDS, VIOLATED
 from lib.wait import wait_until
+from lib.workloads import wait_for_policies
 
 SELECTOR = {"rempart.node-restriction.kubernetes.io/region": "france"}
 
@@ -36,7 +37,8 @@ def test_cordoned_pods_survive_a_kubelet_restart(cluster: RealCluster, api: Api,
     decrypt = ("use-key", "decrypt", "payments", json.dumps({"ciphertext": ciphertext}))
     wait_until("the key service's denial", lambda: "is not in the region" in tenant.exec("web", *decrypt, fails=True).output, interval=1)
     assert node.containers(tenant.name) == running
-    assert wait_for_checks(cluster, {"placement": VIOLATED}, 1) == {"RempartNoQualifiedNodes/region"}
+    settled = {"audit": HOLDS, "admission-policies": HOLDS}  # both are unknown for a while after the edit
+    assert wait_for_checks(cluster, {"placement": VIOLATED, **settled}, 1) == {"RempartNoQualifiedNodes/region"}
 
     def create(name: str, dry_run: bool = True, **spec: object) -> Response:
         pod = {"metadata": {"name": name}, "spec": tenant.pod_spec(nodeSelector=SELECTOR, **spec)}
@@ -49,6 +51,7 @@ def test_cordoned_pods_survive_a_kubelet_restart(cluster: RealCluster, api: Api,
     assert api.send(*bind).denied("RP-102")
     assert create("pinned", nodeName=node.name).denied("RP-101")
     api.patch("SovereignRegion", "france", {"spec": {"enforcement": "Audit"}})
-    wait_until("Audit mode", lambda: create("pinned", nodeName=cluster.frankfurt.name).ok)
-    wait_until("RP-101 in Audit mode", lambda: create("pinned", nodeName=node.name).denied("france.cordonedpods"))
-    wait_until("RP-102 in Audit mode", lambda: api.send(*bind).denied("france.cordonedbindings"))
+    wait_for_policies(api)
+    create("pinned", nodeName=cluster.frankfurt.name).checked()
+    assert create("pinned", nodeName=node.name).denied("france.cordonedpods")
+    assert api.send(*bind).denied("france.cordonedbindings")

@@ -253,7 +253,7 @@ struct FaultProxy::Impl {
       Count(fault);
       throw Closed{};
     }
-    Answer(client, static_cast<int>(answer.get().result_int()), body, std::string(answer.get()["Retry-After"]));
+    Answer(client, static_cast<int>(answer.get().result_int()), body, answer.get().base());
   }
 
   static std::string ReadBody(TlsStream& server, beast::flat_buffer& buffer,
@@ -278,12 +278,13 @@ struct FaultProxy::Impl {
   [[noreturn]] static void AwaitClosed(TlsStream& client) {
     for (char byte = 0;;) client.read_some(asio::buffer(&byte, 1));  // throws in the end
   }
-  static void Answer(TlsStream& client, int status, const std::string& body, const std::string& retry_after = "") {
+  static void Answer(TlsStream& client, int status, const std::string& body, const bhttp::fields& upstream = {}) {
     bhttp::response<bhttp::string_body> response(static_cast<bhttp::status>(status), 11);
     response.set(bhttp::field::content_type, "application/json");
-    if (!retry_after.empty())
-      response.set(bhttp::field::retry_after, retry_after);
-    else if (status == 429 || status == 503)
+    for (const auto& field : upstream)  // marker policies answer by warnings
+      if (field.name() == bhttp::field::retry_after || field.name() == bhttp::field::warning)
+        response.insert(field.name(), field.value());
+    if (response.count(bhttp::field::retry_after) == 0 && (status == 429 || status == 503))
       response.set(bhttp::field::retry_after, "1");
     response.body() = body;
     response.prepare_payload();

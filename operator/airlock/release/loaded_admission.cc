@@ -24,8 +24,9 @@ LoadedAdmission::LoadedAdmission(const cache::Caches& caches, const std::string&
       loaded_(std::move(loaded)) {}
 
 bool LoadedAdmission::IsAwaitedIn(const api::Release& release, const std::string& ns) const {
-  // No load will admit a withdrawn release, which a workload keeps until its turn in the rollback.
-  if (!region_ || ImagesAreWithdrawn(release, release.state)) return false;
+  if (!region_) return false;
+  // A workload keeps a withdrawn release until its turn in the rollback. Only `release forward` admits it again.
+  if (ImagesAreWithdrawn(release, release.state) && std::ranges::count(release.forward, ns) == 0) return false;
   if (!loaded_) return !IsProven(release);
   if (DeniesEverywhere(release)) return true;
   const auto stored = caches_.namespaces.Get({"", ns});

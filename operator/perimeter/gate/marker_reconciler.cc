@@ -1,5 +1,6 @@
 #include "operator/perimeter/gate/marker_reconciler.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
@@ -55,8 +56,9 @@ Result<kube::Outcome> MarkerReconciler::Reconcile(kube::ReconcileContext& contex
   if (!confirmed && confirmed.error().kind == ErrorKind::kCancelled) return Fail(confirmed.error());
   // An API server that has just started denies every write, so no error is reported before it has lasted.
   failures_.NoteMarker(name, confirmed ? Status() : Fail(Error::Transient(confirmed.error().message)), clock_.Mono());
+  // A server that takes long is busy, and each probe adds to that.
   if (!confirmed.value_or(false))
-    return kube::Outcome::Requeue(clock_.Mono() - memory.awaited_since < kFailureLasts ? kMarkerPoll : kSlowMarkerPoll);
+    return kube::Outcome::Requeue(std::clamp((clock_.Mono() - memory.awaited_since) / 8, kMarkerPoll, kSlowMarkerPoll));
 
   const PolicyStatePtr loaded = std::exchange(memory.awaited, nullptr);
   proofs_.NoteLoaded(name, loaded, clock_.Now());

@@ -65,6 +65,17 @@ TEST_F(LoadedAdmissionTest, ARollbackDoesNotWaitForAFirstConfirmation) {
   }
 }
 
+TEST_F(LoadedAdmissionTest, ANamespaceThatGoesForwardWaitsForItsException) {
+  release.state = "WentBack";
+  release.forward = {"canary"};
+  loaded->released = {"sha256:1"};
+  loaded->restricted = {{"sha256:1", {"web-1"}}};
+  EXPECT_EQ(Waiting(), "canary ");
+  loaded->restricted["sha256:1"].insert("web-1/forward");
+  loaded->waves["canary"] = {"web-1/forward"};
+  EXPECT_EQ(Waiting(), "");
+}
+
 TEST_F(LoadedAdmissionTest, NothingWaitsWhereNoImageIsDenied) {
   SetMode(Enforcement::kAudit);
   EXPECT_EQ(Waiting(), "");

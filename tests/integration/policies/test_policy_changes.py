@@ -101,11 +101,13 @@ class Region:
         assert not enter().denied("RP-703")
 
     def release(self) -> None:
+        """Deletes the Release again: its wave has no workload, so it never ends, and the next release would wait for it."""
         self.changes, self.versions = self.changes + 1, self.versions + 1
         version = f"1.{self.versions}.0"
         self.supplier.ship(version)
         self.api.wait_for("ConfigMap", "rempart-images", lambda one: field(one, "data", {}).get("vendor.web.version") == version, "acme")
         self._try(self.supplier.image(version)).checked()
+        self.api.delete("Release", f"web-{version}")
 
 
 CHANGES: list[Callable[[Region], None]] = [Region.exception, Region.pause, Region.pause_without_the_operator, Region.enforce, Region.zone,

@@ -66,11 +66,6 @@ Condition VerifiedByRecord(const ReleaseFacts& facts, const std::vector<Verifyin
               "signée par {}, une clé que le sas n'accepte plus", list)};
 }
 
-bool WasTrue(const Json& before, std::string_view type) {
-  return std::ranges::any_of(
-      before, [&](const Json& one) { return MemberText(one, "type") == type && MemberText(one, "status") == "True"; });
-}
-
 std::string AwaitingAdmission(const ReleaseFacts& facts) {
   return Say(facts.language, "waiting for the API server to admit the release's images: see the status of region {}",
              "le serveur d'API n'admet pas encore les images de la version : voir l'état de la région {}",
@@ -86,11 +81,12 @@ Condition Released(const ReleaseFacts& facts, const Json& before) {
     return {"Released", "False", "Withdrawn",
             Say(facts.language, "the release's images are denied for new workloads",
                 "les images de la version sont refusées pour les nouvelles charges de travail")};
-  if (facts.denied_everywhere && !WasTrue(before, "Released"))
+  Condition admitted{"Released", "True", "LetIn",
+                     Say(facts.language, "the release's images are admitted in the region",
+                         "les images de la version sont admises dans la région")};
+  if (facts.denied_everywhere && !api::SaidBefore(before, admitted))
     return {"Released", "False", "NotLetIn", AwaitingAdmission(facts)};
-  return {"Released", "True", "LetIn",
-          Say(facts.language, "the release's images are admitted in the region",
-              "les images de la version sont admises dans la région")};
+  return admitted;
 }
 
 Condition Verified(const ReleaseFacts& facts, const std::vector<VerifyingKey>& keys, const Json& before) {
@@ -178,9 +174,10 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector
   const Condition outcome{"RolledOut", rolled_out ? "True" : "False", state, message};
   // Stalled or Reconciling has a rollback's cause alone, and ReadProgress reads it from there.
   const Condition cause{outcome.type, outcome.status, state, progress.cause.empty() ? message : progress.cause};
-  const bool awaits = rolled_out && facts.denied_somewhere && !facts.release->aborted && !WasTrue(before, "Ready");
-  const Condition ready = awaits ? Condition{"Ready", "False", "NotLetIn", AwaitingAdmission(facts)}
-                                 : Condition{"Ready", outcome.status, state, message};
+  Condition ready{"Ready", outcome.status, state, message};
+  const bool awaits =
+      rolled_out && facts.denied_somewhere && !facts.release->aborted && !api::SaidBefore(before, ready);
+  if (awaits) ready = {"Ready", "False", "NotLetIn", AwaitingAdmission(facts)};
   const api::Health health = awaits ? api::Health::Reconciling(ready)
                                     : ReleaseHealth(progress.state, cause, verified, held ? &*quarantine : nullptr);
   std::vector<Condition> conditions{verified,

@@ -20,8 +20,9 @@ Result<checks::RegionStatus> AwaitPolicies(const std::string& region, Duration t
                                            const std::function<bool(const checks::RegionStatus&)>& done) {
   bool late = false;
   auto status = AwaitStatus(region, timeout, deps, [&](const checks::RegionStatus& now) {
-    late = done(now) && AnswersByOlderSpec(deps.api, now);
-    return done(now) && !late;
+    const bool reported = done(now);
+    late = reported && AnswersByOlderSpec(deps.api, now);
+    return reported && !late;
   });
   if (late)
     return Fail(Error::Transient("the operator's API server has loaded its admission policies, but this one has not"));

@@ -6,15 +6,13 @@ namespace rempart::perimeter {
 
 void GateProofs::NoteWrite(const std::string& region, MonoTime at) {
   std::scoped_lock lock(mutex_);
-  auto& written = entries_[region].written;
-  if (!written) written.emplace();
-  written->at = at;
+  entries_[region].written_at = at;
 }
 
 bool GateProofs::NoteStored(const std::string& region, PolicyState state) {
   std::scoped_lock lock(mutex_);
   Entry& entry = entries_[region];
-  if (!entry.written) entry.written.emplace();
+  if (!entry.written_at) entry.written_at.emplace();
   if (entry.stored && *entry.stored == state) return false;
   if (entry.stored && entry.stored->uid != state.uid) entry.loaded = {};
   entry.stored = std::make_shared<const PolicyState>(std::move(state));
@@ -34,9 +32,8 @@ void GateProofs::NoteLoaded(const std::string& region, const PolicyStatePtr& sta
   Entry& entry = found->second;
   entry.loaded.state = state;
   if (state->generation == 0 || state->generation == entry.loaded.generation) return;
-  entry.loaded.generation = entry.written->generation = state->generation;
+  entry.loaded.generation = state->generation;
   entry.loaded.since = now;
-  entry.written->uid = state->uid;
 }
 
 LoadedPolicies GateProofs::Loaded(const std::string& region) const {
@@ -48,7 +45,11 @@ LoadedPolicies GateProofs::Loaded(const std::string& region) const {
 std::optional<GateWritten> GateProofs::Written(const std::string& region) const {
   std::scoped_lock lock(mutex_);
   const auto entry = entries_.find(region);
-  return entry == entries_.end() ? std::nullopt : entry->second.written;
+  if (entry == entries_.end()) return std::nullopt;
+  const LoadedPolicies& loaded = entry->second.loaded;
+  return entry->second.written_at.transform([&](MonoTime at) {
+    return GateWritten{loaded.generation == 0 ? "" : loaded.state->uid, loaded.generation, at};
+  });
 }
 
 void GateProofs::Put(const std::string& region, GateProof proof) {
@@ -77,7 +78,7 @@ void GateProofs::ForgetWritten(const std::string& region) {
 
 void GateProofs::DropEmpty(const std::string& region) {
   const auto entry = entries_.find(region);
-  if (entry != entries_.end() && !entry->second.written && !entry->second.proof) entries_.erase(entry);
+  if (entry != entries_.end() && !entry->second.written_at && !entry->second.proof) entries_.erase(entry);
 }
 
 }  // namespace rempart::perimeter

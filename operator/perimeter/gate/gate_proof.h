@@ -72,7 +72,7 @@ class GateProofs {
   struct Entry {
     PolicyStatePtr stored;
     LoadedPolicies loaded;
-    std::optional<GateWritten> written;
+    std::optional<MonoTime> written_at;
     std::optional<GateProof> proof;
   };
   void DropEmpty(const std::string& region);  // with the lock held

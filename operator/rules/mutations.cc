@@ -20,8 +20,10 @@ Policy Mutation(const api::SovereignRegion& region, const std::string& name, std
   const Json policy = {
       {"failurePolicy", "Ignore"},
       {"reinvocationPolicy", "Never"},
+      // These resources have one version, so the API server need not look for equivalent ones on every request.
       {"matchConstraints",
-       {{"resourceRules", Json::array({{{"apiGroups", Json::array({group})},
+       {{"matchPolicy", "Exact"},
+        {"resourceRules", Json::array({{{"apiGroups", Json::array({group})},
                                         {"apiVersions", Json::array({"v1"})},
                                         {"operations", operations},
                                         {"resources", Json::array({resource})}}})}}},

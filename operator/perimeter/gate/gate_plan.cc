@@ -18,9 +18,9 @@ namespace {
 
 // Their writes come first, because a write that times out delays all later ones. A pause's and a cordon's policies must
 // be bound before the others stop denying, and the selector must be added before pods without it are denied.
+constexpr auto kFirst = std::to_array<std::string_view>({"paused", "cordoned", "placement.", "pods.", "bindings."});
+
 int WriteRank(std::string_view name) {
-  static constexpr auto kFirst =
-      std::to_array<std::string_view>({"paused", "cordoned", "placement.", "pods.", "bindings."});
   name.remove_prefix(api::RegionOfGateObject(name).size() + 1);
   return std::ranges::find_if(kFirst, [&](std::string_view gate) { return name.starts_with(gate); }) - kFirst.begin();
 }
@@ -85,6 +85,8 @@ void OrderMergedPolicies(const api::SovereignRegion& region, std::vector<GatePla
 }
 
 }  // namespace
+
+bool IsUrgentPolicy(std::string_view name) { return std::cmp_less(WriteRank(name), kFirst.size()); }
 
 std::array<WantedObject, 2> ObjectsOf(rules::Policy policy) {
   const bool mutates = policy.policy["kind"] == api::kMutatingPolicies.kind;

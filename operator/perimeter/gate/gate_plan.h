@@ -6,7 +6,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,6 +29,7 @@ struct GateMemory {
     kube::Meta stored{};
   };
   std::map<std::pair<api::GateKind, std::string>, Written> written;  // by kind and name
+  std::set<std::string> timed_out;                                   // policies whose last write got no answer in time
 };
 
 struct GateObservation {
@@ -64,6 +67,9 @@ struct WantedObject {
 };
 // Returns a validating or mutating policy, and then its binding.
 std::array<WantedObject, 2> ObjectsOf(rules::Policy policy);
+
+// Whether the policy is written before the others: those of placement, of a pause and of a cordon.
+bool IsUrgentPolicy(std::string_view name);
 
 // None if `objects` has it as it was last written.
 std::optional<GatePlan::Write> PlanWrite(WantedObject wanted, const std::vector<GateObjectPtr>& objects,

@@ -13,6 +13,7 @@
 #include "operator/rules/pause_policies.h"
 #include "src/base/log.h"
 #include "src/base/text.h"
+#include "src/http/client.h"
 
 namespace rempart::perimeter {
 namespace {
@@ -158,10 +159,29 @@ Result<kube::Outcome> GateReconciler::Reconcile(kube::ReconcileContext& context)
   return kube::Outcome::Requeue(end ? std::clamp<Duration>(*end - clock_.Now(), Duration::zero(), longest) : longest);
 }
 
+// The API server compiles a policy before it answers. Large policies of several regions can slow each other down until
+// all time out, and again at each retry. So those are retried one at a time, without keeping a worker waiting.
+Result<api::GateObject> GateReconciler::StoreInTurn(const GatePlan::Write& write, GateMemory& memory,
+                                                    kube::ReconcileContext& context) {
+  if (write.kind != api::GateKind::kPolicy || IsUrgentPolicy(write.name))
+    return StoreGateObject(api_, caches_, write, memory, context);
+  const bool retry = memory.timed_out.contains(write.name);
+  if (retry && retrying_.test_and_set())
+    return Fail(Error::Transient(
+        fmt::format("the write of {} timed out; it is retried after another region's policy", write.name)));
+  auto stored = StoreGateObject(api_, caches_, write, memory, context);
+  if (retry) retrying_.clear();
+  if (!stored && stored.error().reason == http::kTimedOut)
+    memory.timed_out.insert(write.name);
+  else
+    memory.timed_out.erase(write.name);
+  return stored;
+}
+
 Status GateReconciler::Write(const api::SovereignRegion& region, const GatePlan::Write& write, GateMemory& memory,
                              kube::ReconcileContext& context) {
   const kube::Resource& resource = api::ResourceOf(write.kind);
-  const auto stored = StoreGateObject(api_, caches_, write, memory, context);
+  const auto stored = StoreInTurn(write, memory, context);
   if (!stored) return Fail(stored.error());
   if (!write.restored) {
     log::Info("admission policy object applied", {{"kind", resource.kind}, {"name", write.name}});

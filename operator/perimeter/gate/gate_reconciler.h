@@ -3,6 +3,7 @@
 // is put back, with an event on the region and rempart_policies_restored_total.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <mutex>
 #include <string>
@@ -42,6 +43,8 @@ class GateReconciler {
  private:
   Status Write(const api::SovereignRegion& region, const GatePlan::Write& write, GateMemory& memory,
                kube::ReconcileContext& context);
+  Result<api::GateObject> StoreInTurn(const GatePlan::Write& write, GateMemory& memory,
+                                      kube::ReconcileContext& context);
   Status Remove(const api::GateObject& object, GateMemory& memory, kube::ReconcileContext& context);
   Result<kube::Outcome> RemoveAll(kube::ReconcileContext& context);
   GateMemory& MemoryOf(const api::SovereignRegion& region);
@@ -58,6 +61,7 @@ class GateReconciler {
   std::function<api::ReleaseAdmission(const std::string& region)> released_;
   bool keep_key_protection_ = false;
   Counter restored_;
+  std::atomic_flag retrying_;  // set while some region writes a policy whose last write timed out
   std::mutex mutex_;
   std::unordered_map<std::string, std::pair<std::string, GateMemory>> memory_;  // by name: uid and what is remembered
 };

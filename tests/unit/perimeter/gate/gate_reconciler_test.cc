@@ -7,7 +7,9 @@
 
 #include <nlohmann/json.hpp>
 #include <set>
+#include <utility>
 
+#include "src/http/client.h"
 #include "tests/support/kube/reconcile_fakes.h"
 #include "tests/support/perimeter/builders.h"
 #include "tests/unit/perimeter/gate/fake_server.h"
@@ -390,6 +392,37 @@ TEST_F(GateReconcilerTest, NoWriteThatTimesOutHoldsBackPlacement) {
     EXPECT_FALSE(outcome);
     EXPECT_EQ(server.objects.size(), all.size() - 1) << key.second;
   }
+}
+
+TEST_F(GateReconcilerTest, PoliciesThatTimedOutAreRetriedOneAtATimeExceptPlacement) {
+  const auto reconcile = [this](const std::string& region) {
+    kube::test::FakeContext context({"", region});
+    return reconciler.Reconcile(context).has_value();
+  };
+  const auto is_stored = [this](const std::string& name) {
+    return server.objects.contains({api::GateKind::kPolicy, name + ".rempart.dev"});
+  };
+  Put(Region());
+  Put(Region("paris"));
+  for (const std::string name : {"france.nodes", "paris.nodes", "paris.pods"})
+    server.refused.emplace(std::pair(api::GateKind::kPolicy, name + ".rempart.dev"),
+                           Error{ErrorKind::kTransient, "no answer", http::kTimedOut});
+  ASSERT_FALSE(reconcile("france"));
+  ASSERT_FALSE(reconcile("paris"));
+
+  server.refused.clear();
+  bool overlapped = false;
+  server.after_change = [&] {  // while the server has not yet answered france's retry
+    if (std::exchange(overlapped, true)) return;
+    EXPECT_FALSE(reconcile("paris"));
+  };
+  EXPECT_TRUE(reconcile("france"));
+  EXPECT_TRUE(is_stored("france.nodes"));
+  EXPECT_TRUE(is_stored("paris.pods"));
+  EXPECT_FALSE(is_stored("paris.nodes"));
+
+  EXPECT_TRUE(reconcile("paris"));
+  EXPECT_TRUE(is_stored("paris.nodes"));
 }
 
 TEST_F(GateReconcilerTest, ThreeUnansweredWritesInARowEndTheReconcile) {

@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <ctime>
+
 #include "operator/perimeter/qualification/qualification.h"
 #include "tests/support/perimeter/builders.h"
 
@@ -146,9 +148,9 @@ TEST(ViewOf, IsCheapForManyNodes) {
     nodes.push_back(Ptr(node));
   }
   const auto claimants = Ptrs(region);
-  const auto start = std::chrono::steady_clock::now();
+  const std::clock_t start = std::clock();  // CPU time, which a busy machine does not add to
   const RegionView view = ViewOf(*claimants[0], claimants, nodes);
-  const auto took = std::chrono::steady_clock::now() - start;
+  const std::chrono::duration<std::clock_t, std::ratio<1, CLOCKS_PER_SEC>> took(std::clock() - start);
   EXPECT_EQ(view.qualified.size(), 5000u);
   RecordProperty("microseconds", static_cast<int>(std::chrono::duration_cast<std::chrono::microseconds>(took).count()));
   EXPECT_LT(took, 1s);

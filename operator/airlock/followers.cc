@@ -160,7 +160,7 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   const bool chart_is_new = !tracked.chart.empty() && NewestProvenWith(tracked.chart).empty();
   follower.lacks_chart = chart_is_new && !tracked.shows_chart;
   follower.images = tracked.images;
-  follower.installing = source.installing;
+  if (source.installing) follower.installation.phase = Installation::Phase::kRunning;
   // Only the chart that created it answers for it.
   follower.added_by_chart = tracked.added_by_chart = tracked.added_by_chart && (chart_is_new || tracked.runs.empty());
   TrackChange(tracked, wave.fail_after, now, follower);

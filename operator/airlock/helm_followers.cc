@@ -44,12 +44,12 @@ void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallat
   if (runs && IsProven(*runs) && (all_ready || !given || given == runs)) tracked.was_ready = all_ready;
   if (runs && !IsProven(*runs) && !is_upgrading) tracked.was_ready = false;
 
-  anchor.install_failure = std::move(progress.failure);
-  if (given && !progress.idle_task.empty() && !anchor.install_failure)
-    anchor.install_failure = {given->meta.key.name, InstallFailure::Cause::kJob, progress.idle_task,
-                              progress.idle_task_created, tracked.idle_since + fail_after};
-  if (!anchor.install_failure && !progress.is_running)
-    anchor.install_failure = FindIncompleteUpgrade(helm, anchor, fail_after);
+  anchor.installation.failure = std::move(progress.failure);
+  if (given && !progress.idle_task.empty() && !anchor.installation.failure)
+    anchor.installation.failure = {given->meta.key.name, InstallFailure::Cause::kJob, progress.idle_task,
+                                   progress.idle_task_created, tracked.idle_since + fail_after};
+  if (!anchor.installation.failure && !progress.is_running)
+    anchor.installation.failure = FindIncompleteUpgrade(helm, anchor, fail_after);
   anchor.data = helm.FindNewestData();
   followers.push_back(std::move(anchor));
 }
@@ -100,8 +100,8 @@ void Followers::AddFailedInstalls(const api::Airlock& airlock, Channels& channel
            .wave = *wave,
            .shares_values = true,
            .owner_writes = true,
-           .install_failure =
-               InstallFailure{.release = release->meta.key.name, .began = install.began.value_or(WallTime::max())}});
+           .installation = {.failure = InstallFailure{.release = release->meta.key.name,
+                                                      .began = install.began.value_or(WallTime::max())}}});
     }
   };
   for (const auto& map : stores.config_maps.List())

@@ -24,12 +24,6 @@ bool IsOlder(Releases releases, const std::string& name, const PlannedRelease& t
   return it != releases.end() && than.NewerThan(&*it);
 }
 
-bool IsDown(const Follower& follower, const WaveRule& rule, Deadlines& deadlines) {
-  if (follower.failed || (follower.fails_at && deadlines.Passed(*follower.fails_at))) return true;
-  return !follower.ready && !follower.moving && follower.obstacle == Obstacle::kNone &&
-         deadlines.Passed(follower.since + rule.fail_after - follower.unready_before);
-}
-
 std::string FailureOf(const Follower& follower, const WaveProgress& wave) {
   const auto it = wave.workloads.find(follower.key.ToString());
   return it != wave.workloads.end() && it->second.standing == Standing::kFailed ? it->second.reason : "";
@@ -113,13 +107,14 @@ struct HoldCase {
       return RollbackHold{&one, HoldReason::kExcepted};
     // A hook may have migrated the data before any workload has the release.
     const auto began = [&](const Follower& member) {
-      return one.FailedIn(member) || (member.given == name && member.installing);
+      return one.FailedIn(member) || (member.given == name && member.installation.running());
     };
     if (one.stops && !one.Withdrawn() && (runs || Any(began))) return RollbackHold{&one, HoldReason::kStopsOnFailure};
     if (!runs) return std::nullopt;
     const bool is_leaving = Any([&](const Follower& member) { return IsOlder(releases, member.given, one); });
     // Once Helm is on its way back, the older chart may create claims of its own.
-    const bool has_begun = Any([&](const Follower& member) { return member.installing || member.came_from == name; });
+    const bool has_begun =
+        Any([&](const Follower& member) { return member.installation.running() || member.came_from == name; });
     if (const DeletableData* data = is_leaving && has_begun ? nullptr : FindNewData())
       return RollbackHold{&one, HoldReason::kWouldDeleteData, data->name};
     // A retry forgets the stopped rollback, and must not resume it.
@@ -155,8 +150,8 @@ const Follower* FindDown(const RollbackGuard& guard, const PlannedRelease& relea
       if ((failure != kRollbackFailed && failure != kNotRecovered) ||
           !IsOlder(guard.newest_first, one->given.empty() ? one->runs : one->given, release))
         continue;
-      if (IsDown(*one, guard.waves[i], guard.deadlines) || InstallFailed(*one, one->given, *wave, guard.deadlines) ||
-          (was_known && (!one->ready || one->crashing)))
+      if (FindPodFailure(*one, guard.waves[i], guard.deadlines) ||
+          InstallFailed(*one, one->given, *wave, guard.deadlines) || (was_known && (!one->ready || one->crashing)))
         return one;
     }
   }
@@ -201,7 +196,7 @@ void RollbackGuard::Watch(PlannedRelease& release) const {
       const bool had_it = one->came_from == release.name() || (one->came_from_unknown && is_recent);
       if (is_recent) RememberExcuse(*one, had_it && one->runs != release.name(), wave);
       if ((had_it || one->runs == release.name()) && IsOlder(newest_first, one->given, release))
-        RecordFailure(*one, release, had_it && one->runs == one->given && IsDown(*one, *rule, deadlines), wave,
+        RecordFailure(*one, release, had_it && one->runs == one->given && FindPodFailure(*one, *rule, deadlines), wave,
                       deadlines);
     }
   }

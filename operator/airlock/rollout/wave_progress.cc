@@ -6,6 +6,7 @@
 #include <iterator>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 namespace rempart::airlock {
@@ -100,30 +101,25 @@ class WaveStep {
     return follower.runs == release_ && (in_.replaces.empty() || follower.same_images_as != in_.replaces);
   }
 
-  bool PodsKeepFailing(const Follower& follower) {
-    return follower.fails_at && !IsExcused(follower, wave_) && deadlines_.Passed(*follower.fails_at);
-  }
-
-  bool Fails(const Follower& follower) {
-    if (InstallFailed(follower, release_, wave_, deadlines_)) return true;
-    if (!ChangedByRelease(follower)) return false;
-    if (PodsKeepFailing(follower)) return true;
-    if (follower.ready) return follower.failed;
-    return IsSuspect(follower, wave_) &&
-           (follower.failed || deadlines_.Passed(follower.since + rule_.fail_after - follower.unready_before));
+  std::optional<FailureCause> FindFailure(const Follower& follower) {
+    if (InstallFailed(follower, release_, wave_, deadlines_)) return FailureCause::kInstallFailed;
+    if (!ChangedByRelease(follower) || IsExcused(follower, wave_)) return std::nullopt;
+    return FindPodFailure(follower, rule_, deadlines_);
   }
 
   void RecordFailures() {
     std::erase_if(wave_.workloads, [](const auto& one) { return one.second.standing != Standing::kFailed; });
     const Follower* first = nullptr;
+    FailureCause first_cause{};
     std::set<std::string> with_values;
     for (const Follower* follower : in_.followers) {
       const bool known = HasFailed(*follower, wave_);
-      if (!known && !Fails(*follower)) continue;
+      const auto cause = known ? std::nullopt : FindFailure(*follower);
+      if (!known && !cause) continue;
       if (follower->shares_values) with_values.insert(follower->key.ns);
-      if (known) continue;
-      if (first == nullptr) first = follower;
-      Name(*follower, Standing::kFailed, FailureReason(*follower));
+      if (!cause) continue;
+      if (first == nullptr) std::tie(first, first_cause) = std::pair(follower, *cause);
+      Name(*follower, Standing::kFailed, ToString(*cause));
     }
     for (const Follower* follower : in_.followers)
       if (follower->shares_values && with_values.contains(follower->key.ns) && !HasFailed(*follower, wave_))
@@ -143,8 +139,8 @@ class WaveStep {
     if (!all && failed <= budget) return;
     wave_.state = WaveState::kBroken;
     message_ = Say(in_.language, "wave {} failed: {}: {}", "la vague {} a échoué : {} : {}", rule_.name,
-                   InstallFailed(*first, release_, wave_, deadlines_) ? first->key.ns : first->key.ToString(),
-                   WhyFailed(*first));
+                   first_cause == FailureCause::kInstallFailed ? first->key.ns : first->key.ToString(),
+                   WhyFailed(*first, first_cause));
     if (budget == 0) return;
     message_ += all ? Say(in_.language, " (every workload of the wave that ran it failed)",
                           " (toutes les charges de travail de la vague qui l'exécutaient ont échoué)")
@@ -152,18 +148,13 @@ class WaveStep {
                           " ({} espaces de noms en échec, maxFailures en permet {})", failed, budget);
   }
 
-  const char* FailureReason(const Follower& follower) {
-    if (InstallFailed(follower, release_, wave_, deadlines_)) return "InstallFailed";
-    if (PodsKeepFailing(follower)) return "PodsFailed";
-    return follower.failed ? "RolloutFailed" : "NotReady";
-  }
-
-  std::string WhyFailed(const Follower& follower) {
-    if (follower.install_failure && InstallFailed(follower, release_, wave_, deadlines_))
-      return DescribeInstallFailure(*follower.install_failure, in_.language);
-    if (PodsKeepFailing(follower))
+  std::string WhyFailed(const Follower& follower, FailureCause cause) const {
+    if (const auto& failure = follower.installation.failure; failure && cause == FailureCause::kInstallFailed)
+      return DescribeInstallFailure(*failure, in_.language);
+    if (cause == FailureCause::kPodsFailed)
       return Say(in_.language, "its pods keep failing ({})", "ses pods échouent sans cesse ({})", follower.pod_failure);
-    if (follower.failed) return Say(in_.language, "its rollout failed", "son déploiement a échoué");
+    if (cause == FailureCause::kRolloutFailed)
+      return Say(in_.language, "its rollout failed", "son déploiement a échoué");
     return Say(in_.language, "it has not been ready for {}", "elle n'est pas prête depuis {}",
                FormatDuration(rule_.fail_after));
   }
@@ -206,7 +197,7 @@ class WaveStep {
   }
 
   bool Proves(const Follower& follower) const {
-    if (follower.lacks_chart || follower.installing) return false;
+    if (follower.lacks_chart || !follower.installation.done()) return false;
     if (follower.idle) return rule_.allow_no_pods && follower.ReadyWith(release_);
     if (follower.ready || follower.moving || follower.obstacle != Obstacle::kNone)
       return follower.updated || Arrived(follower);
@@ -215,12 +206,12 @@ class WaveStep {
   }
 
   bool Arrived(const Follower& follower) const {
-    return follower.arrived && follower.given == release_ && !follower.installing;
+    return follower.arrived && follower.given == release_ && follower.installation.done();
   }
 
   void Count(const Follower& follower) {
     ++wave_.total;
-    if (follower.ReadyWith(release_) && !follower.installing) {
+    if (follower.ReadyWith(release_) && follower.installation.done()) {
       if (follower.lacks_chart && !wave_.soak_started) without_chart_ = true;
       ++wave_.updated;
       return;
@@ -445,8 +436,7 @@ bool JoinedLate(const Follower& follower, std::optional<WallTime> began) {
 }
 
 bool IsSuspect(const Follower& follower, const WaveProgress& wave) {
-  return follower.has_template && !follower.ready && !follower.moving && follower.obstacle == Obstacle::kNone &&
-         !IsExcused(follower, wave);
+  return HasUnreadyPods(follower) && !IsExcused(follower, wave);
 }
 
 bool HasFailed(const Follower& follower, const WaveProgress& wave) {
@@ -454,13 +444,6 @@ bool HasFailed(const Follower& follower, const WaveProgress& wave) {
   const auto it = wave.workloads.find(follower.key.ToString());
   return (it != wave.workloads.end() && it->second.standing == Standing::kFailed) ||
          wave.workloads.contains(follower.key.ns + "/*");
-}
-
-bool InstallFailed(const Follower& follower, const std::string& release, const WaveProgress& wave,
-                   Deadlines& deadlines) {
-  const auto& failure = follower.install_failure;
-  return failure && failure->release == release && failure->began >= wave.started.value_or(WallTime{}) &&
-         deadlines.Passed(failure->counts_from);
 }
 
 std::size_t FailureBudget(const WaveRule& rule, const WaveProgress& wave, const FollowerList& followers) {
@@ -474,7 +457,7 @@ bool IsOverdue(const Follower& follower, const WaveRule& rule, Deadlines& deadli
 }
 
 std::string ReasonOf(const Follower& follower, const std::string& release) {
-  if (follower.installing && follower.given == release && follower.ready) return "Installing";
+  if (follower.installation.running() && follower.given == release && follower.ready) return "Installing";
   if (follower.runs != release && follower.obstacle != Obstacle::kReverted) {
     if (follower.given != release) return "Queued";
     return follower.owner_writes ? "WaitsForOwner" : "ImageNotApplied";

@@ -16,6 +16,7 @@
 
 #include "operator/airlock/rollout/deadlines.h"
 #include "operator/airlock/rollout/waves.h"
+#include "operator/airlock/rollout/workload_failure.h"
 
 namespace rempart::airlock {
 
@@ -46,9 +47,6 @@ bool JoinedLate(const Follower& follower, std::optional<WallTime> began);
 // Pods of the release are unready, and no other cause is known.
 bool IsSuspect(const Follower& follower, const WaveProgress& wave);
 bool HasFailed(const Follower& follower, const WaveProgress& wave);
-// Whether Helm failed to install `release` there since the wave started.
-bool InstallFailed(const Follower& follower, const std::string& release, const WaveProgress& wave,
-                   Deadlines& deadlines);
 // In how many namespaces of the wave a release, or its rollback, may fail.
 std::size_t FailureBudget(const WaveRule& rule, const WaveProgress& wave, const FollowerList& followers);
 // Whether the workload has made no progress with its assigned release for failAfter.

@@ -63,6 +63,20 @@ struct InstallFailure {
   WallTime counts_from{};
 };
 
+// What the installer of a workload's Helm release does with the release that the workload was assigned.
+struct Installation {
+  enum class Phase : std::uint8_t {
+    kDone,     // or there is no installer
+    kRunning,  // Helm, or one of the chart's Jobs, is at work
+  };
+
+  Phase phase = Phase::kDone;
+  std::optional<InstallFailure> failure{};  // on one workload of each Helm release
+
+  bool done() const { return phase == Phase::kDone; }
+  bool running() const { return phase == Phase::kRunning; }
+};
+
 // The newest claim or CRD that Helm deletes if the chart that it installs next lacks it.
 struct DeletableData {
   std::string name;  // "persistentvolumeclaim/uploads"; "" if the operator cannot tell
@@ -108,11 +122,9 @@ struct Follower {
   std::string came_from{};
   bool came_from_unknown = false;
   bool added_by_chart = false;   // an upgrade of its healthy Helm release created it
-  bool installing = false;       // Helm, or one of the chart's Jobs, is still at work on `given`
   bool leaves_bad_pods = false;  // a StatefulSet whose unready pods come from a release that it had to leave
-  // On one workload of each Helm release.
-  std::optional<InstallFailure> install_failure{};
-  std::optional<DeletableData> data{};
+  Installation installation{};
+  std::optional<DeletableData> data{};  // on one workload of each Helm release
 
   bool ReadyWith(const std::string& release) const { return runs == release && ready && updated; }
 };

@@ -254,7 +254,7 @@ TEST_F(OneWave, AllowNoPodsExcusesAnImageThatHasNeverRun) {
 }
 
 TEST_F(OneWave, AnInstallThatNeverEndsProvesNothingAndHoldsUpNobodyElse) {
-  Add("a", "web").installing = true;
+  Add("a", "web").installation.phase = Installation::Phase::kRunning;
   Plan();
   EXPECT_EQ(Plan(1h).state, State::kRollingOut);
   Add("b", "web");
@@ -264,9 +264,9 @@ TEST_F(OneWave, AnInstallThatNeverEndsProvesNothingAndHoldsUpNobodyElse) {
 TEST_F(OneWave, AFailedInstallCountsUnlessItIsOlderThanTheWave) {
   Follower& web = Add("a", "web");
   web.runs = "1.0.0";
-  web.install_failure = InstallFailure{.release = "2.0.0", .began = now - 1s};
+  web.installation.failure = InstallFailure{.release = "2.0.0", .began = now - 1s};
   EXPECT_EQ(Plan().state, State::kRollingOut);
-  web.install_failure = InstallFailure{.release = "2.0.0", .began = now};
+  web.installation.failure = InstallFailure{.release = "2.0.0", .began = now};
   EXPECT_THAT(Plan().message, HasSubstr("Helm failed to install the chart; workloads roll back"));
 }
 
@@ -298,7 +298,7 @@ TEST_F(OneWave, AnUpgradeThatEndsAfterTheRollbackBeganIsHeldToo) {
   web.data = {"persistentvolumeclaim/uploads", now};
   Plan();
   EXPECT_EQ(plan.give.at(web.key), "2.0.0");
-  web.installing = true;
+  web.installation.phase = Installation::Phase::kRunning;
   Plan();
   EXPECT_EQ(plan.give.at(web.key), "1.0.0") << "that claim may be the older chart's";
 }

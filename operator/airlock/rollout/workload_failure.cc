@@ -1,0 +1,28 @@
+#include "operator/airlock/rollout/workload_failure.h"
+
+#include <array>
+
+namespace rempart::airlock {
+
+const char* ToString(FailureCause cause) {
+  constexpr std::array kNames{"InstallFailed", "PodsFailed", "RolloutFailed", "NotReady"};
+  return kNames.at(static_cast<std::size_t>(cause));
+}
+
+std::optional<FailureCause> FindPodFailure(const Follower& follower, const WaveRule& rule, Deadlines& deadlines) {
+  if (follower.fails_at && deadlines.Passed(*follower.fails_at)) return FailureCause::kPodsFailed;
+  const bool is_unready = HasUnreadyPods(follower);
+  if (follower.failed && (follower.ready || is_unready)) return FailureCause::kRolloutFailed;
+  if (is_unready && deadlines.Passed(follower.since + rule.fail_after - follower.unready_before))
+    return FailureCause::kNotReady;
+  return std::nullopt;
+}
+
+bool InstallFailed(const Follower& follower, const std::string& release, const WaveProgress& wave,
+                   Deadlines& deadlines) {
+  const auto& failure = follower.installation.failure;
+  return failure && failure->release == release && failure->began >= wave.started.value_or(WallTime{}) &&
+         deadlines.Passed(failure->counts_from);
+}
+
+}  // namespace rempart::airlock

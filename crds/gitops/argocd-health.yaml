@@ -8,12 +8,12 @@ data:
         conditions[condition.type] = condition
       end
     end
-    local ready, stalled = conditions.Ready or conditions.RolledOut, conditions.Stalled -- a superseded Release has no Ready
+    local ready, stalled = conditions.Ready or conditions.RolledOut, conditions.Stalled -- a Release that was replaced has no Ready
     local seen = (ready ~= nil and ready.observedGeneration) or (obj.status ~= nil and obj.status.observedGeneration)
     if ready == nil or (seen and obj.metadata.generation ~= nil and seen ~= obj.metadata.generation) then
       return {status = "Progressing", message = "no controller has reconciled this generation yet"}
     end
-    if ready.reason == "Superseded" then -- by a newer release: there is nothing to fix
+    if conditions.Ready == nil and (stalled == nil or stalled.status ~= "True") then -- a newer release replaced it: there is nothing to fix
       return {status = "Healthy", message = ready.message}
     end
     if stalled ~= nil and stalled.status == "True" then

@@ -205,6 +205,7 @@ Candidate AirlockReconciler::MakeCandidate(const ReleaseRecord& record, const Pa
 bool AirlockReconciler::WriteRelease(ReleaseRecord& record, const ChannelPlan& plan, bool outdated, Pass& pass) {
   const api::Release& release = *record.release;
   const Progress& progress = plan.releases.at(record.name());
+  if (std::exchange(record.outdated, outdated) != outdated) record.settled = false;
   if (record.settled && progress == record.progress && !release.meta.deleting) return true;
   ReleaseFacts facts{.release = record.release,
                      .verification = record.verification,

@@ -206,8 +206,12 @@ ChannelRecords SelectLive(const ChannelRecords& records, const std::vector<Follo
     const bool holds =
         targets > 0 && has_run &&
         (release.chart || !release.forward.empty() || (record->terms && record->terms->stops_on_failure));
-    if (target || moves || is_watched || holds || !record->settled || record->release->meta.deleting ||
-        used.contains(record->name()) || (IsWithdrawn(state) && record->has_stragglers))
+    // Its health changes once a newer release has rolled out.
+    const bool awaits_successor =
+        IsFinal(state) && state != State::kRolledOut && state != State::kSuperseded && !record->outdated;
+    if (target || moves || is_watched || awaits_successor || holds || !record->settled ||
+        record->release->meta.deleting || used.contains(record->name()) ||
+        (IsWithdrawn(state) && record->has_stragglers))
       live.push_back(record);
   }
   return live;

@@ -31,6 +31,7 @@ struct ReleaseRecord {
   bool in_quarantine = false;  // see IsInQuarantine
   bool stays_out = false;      // by a restore or the history, and its status does not say so yet
   bool has_failures = false, has_stragglers = false;  // among the workloads that its status names
+  bool outdated = false;                              // a newer release had rolled out when its status was last written
   bool settled = false;  // its status was written from all of the above; the reconciler sets it
 
   const std::string& name() const { return release->meta.key.name; }

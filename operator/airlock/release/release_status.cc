@@ -124,10 +124,16 @@ Condition MarkUnsigned(const ReleaseFacts& facts, Condition verified) {
               fmt::format("{}", fmt::join(images, ", ")))};
 }
 
+// A newer release has taken its place, so there is nothing left to do about it, also if it failed.
+bool IsReplaced(const ReleaseFacts& facts) {
+  const State state = facts.progress.state;
+  return state == State::kSuperseded || (facts.outdated && IsFinal(state) && state != State::kRolledOut);
+}
+
 // `quarantine`: null unless the release is held there.
 api::Health ReleaseHealth(State state, const Condition& outcome, const Condition& verified,
                           const QuarantineStatus* quarantine) {
-  if (state == State::kRolledOut || state == State::kSuperseded) return {};
+  if (state == State::kRolledOut) return {};
   if (IsFinal(state)) return api::Health::Stalled(outcome);
   if (state == State::kRollingBack) return api::Health::Reconciling(outcome);
   if (verified.status == "False" && verified.reason != api::kUnsignedReason) return api::Health::Stalled(verified);
@@ -179,16 +185,20 @@ std::vector<Condition> ConditionsOf(const ReleaseFacts& facts, const std::vector
       rolled_out && facts.denied_somewhere && !facts.release->aborted && !api::SaidBefore(before, ready);
   if (awaits) ready = {"Ready", "False", "NotLetIn", AwaitingAdmission(facts)};
   const api::Health health = awaits ? api::Health::Reconciling(ready)
-                                    : ReleaseHealth(progress.state, cause, verified, held ? &*quarantine : nullptr);
-  std::vector<Condition> conditions{verified,
-                                    {"Approved", facts.approval.enough ? "True" : "False",
-                                     facts.approval.enough ? "QuorumMet" : "ApprovalsMissing", facts.approval.message},
-                                    Released(facts, before),
-                                    outcome,
-                                    api::StalledCondition(health, {.reason = state}),
-                                    api::ReconcilingCondition(health)};
+                             : IsReplaced(facts)
+                                 ? api::Health()
+                                 : ReleaseHealth(progress.state, cause, verified, held ? &*quarantine : nullptr);
+  std::vector<Condition> conditions{
+      verified,
+      {"Approved", facts.approval.enough ? "True" : "False", facts.approval.enough ? "QuorumMet" : "ApprovalsMissing",
+       facts.approval.message},
+      Released(facts, before),
+      outcome,
+      api::StalledCondition(
+          health, {state, IsWithdrawn(progress.state) && IsReplaced(facts) ? cause.message : std::string_view()}),
+      api::ReconcilingCondition(health)};
   // Ready=True would claim a rollout, and with Ready=False kstatus would wait for ever.
-  if (progress.state != State::kSuperseded) conditions.push_back(ready);
+  if (!IsReplaced(facts)) conditions.push_back(ready);
   if (quarantine && (held || quarantine->has_report))
     conditions.insert(conditions.end(), {quarantine->evaluated, quarantine->promoted});
   if (const RollbackProblem& problem = progress.rollback_problem; !problem.reason.empty())
@@ -314,7 +324,7 @@ ReleaseStatusPlan PlanReleaseStatus(const ReleaseFacts& facts, WallTime now) {
   const api::Release& release = *facts.release;
   ReleaseStatusPlan plan;
   Json before = api::StatusBefore(release.status_json);
-  if (facts.progress.state == State::kSuperseded) RemoveReady(before);
+  if (IsReplaced(facts)) RemoveReady(before);
   const Json conditions_before = api::ConditionsOf(OwnStatus(release));
   const std::vector<VerifyingKey> keys = KeysOnRecord(facts);
   std::vector<Condition> conditions = ConditionsOf(facts, keys, conditions_before);

@@ -67,6 +67,17 @@ TEST_F(ReleaseHealthTest, EveryState) {
   EXPECT_EQ(In(State::kPending), "Reconciling:Pending Ready=False");
 }
 
+TEST_F(ReleaseHealthTest, AFailedReleaseIsNotStalledOnceANewerOneHasRolledOut) {
+  facts.progress.cause = "wave canary failed";
+  for (const State state : {State::kStopped, State::kRolledBack, State::kAborted}) {
+    facts.outdated = false;
+    EXPECT_TRUE(In(state).starts_with("Stalled"));
+    facts.outdated = true;
+    EXPECT_EQ(In(state), "");
+  }
+  EXPECT_EQ(ReadProgress(*release).cause, facts.progress.cause);
+}
+
 TEST_F(ReleaseHealthTest, ARollbacksCauseIsStoredWithoutItsAdvice) {
   facts.progress.cause = "wave canary failed";
   for (const State state : {State::kRollingBack, State::kRolledBack, State::kAborted}) {

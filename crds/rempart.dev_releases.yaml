@@ -654,6 +654,9 @@ spec:
                       description: The workloads that block the wave, were skipped or failed. A Release lists at most 1,000 in all.
                       items:
                         properties:
+                          message:
+                            description: What the workload's HelmRelease reports.
+                            type: string
                           name:
                             description: '`namespace/name` for a TenantWorkload, `namespace/kind/name` for another workload, or `namespace/*` for a whole namespace.'
                             type: string

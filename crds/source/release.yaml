@@ -346,6 +346,7 @@ spec:
                             type: string
                             enum: [Blocking, LeftOut, Failed]
                           reason: {type: string, description: "Why the workload is in this state. See docs/airlock.md#stuck-rollouts."}
+                          message: {type: string, description: "What the workload's HelmRelease reports."}
                           runs: {type: string, description: "The Release whose images are in the workload's pod template."}
                     unnamed: {type: integer, format: int32, description: How many more workloads are omitted from `workloads`.}
                     excused:

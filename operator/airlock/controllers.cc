@@ -66,10 +66,13 @@ void EnqueueAirlocks(const cache::Services& services, Memory& memory, const kube
   });
   for (auto* data : {&memory.helm.claims, &memory.helm.definitions})
     data->AddListener([&caches, all](const auto& before, const auto& after) {
-      if ((!before || !after) && caches.HasSubscribers(Changed(before, after).release.ns)) all();
+      if ((!before || !after || before->is_kept != after->is_kept) &&
+          caches.HasSubscribers(Changed(before, after).release.ns))
+        all();
     });
   memory.helm.flux_releases.AddListener([all](const auto& before, const auto& after) {
-    if (!before || !after || before->install != after->install) all();
+    if (!before || !after || before->status != after->status || before->meta.generation != after->meta.generation)
+      all();
   });
   for (auto* maps : {&memory.stores.config_maps, &memory.stores.variables})
     maps->AddListener([all](const auto& before, const auto& after) {
@@ -183,6 +186,8 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
               }),
       due_images_(services, memory.stores),
       unused_labels_(services),
+      claim_retention_(services, memory.helm),
+      flux_retries_(services, memory.helm),
       verifications_(std::move(open_registry)),
       verifier_(memory.stores, services.caches, services.clock, verifications_,
                 [this](const std::string& airlock) {
@@ -196,8 +201,11 @@ AirlockControllers::AirlockControllers(const cache::Services& services, Memory& 
       airlocks_(
           services, memory, verifications_, external_,
           {[this, workload](const kube::ObjectKey& key) { (IsPlain(key) ? *enqueue_follower_ : workload).Now(key); },
-           [this](const auto&... plan) {
-             for (const std::string& ns : due_images_.Update(plan...)) enqueue_due_images_->Now({"", ns});
+           [this](const auto& airlock, const auto& channel, const auto& followers, const ChannelPlan& plan,
+                  const auto& loaded) {
+             for (const std::string& ns : due_images_.Update(airlock, channel, followers, plan, loaded))
+               enqueue_due_images_->Now({"", ns});
+             for (const auto& [helm_release, occasion] : plan.retries) flux_retries_.Request(helm_release, occasion);
            }}) {
   services.watches.Add(api::kAirlocks, memory.stores.airlocks, {.optional = true});
   services.watches.Add(api::kReleases, memory.stores.releases, {.optional = true});

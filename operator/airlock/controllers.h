@@ -7,8 +7,10 @@
 #include <string>
 
 #include "operator/airlock/airlock_reconciler.h"
+#include "operator/airlock/claim_retention.h"
 #include "operator/airlock/due_images.h"
 #include "operator/airlock/external/external_calls.h"
+#include "operator/airlock/flux_retries.h"
 #include "operator/airlock/image_writer.h"
 #include "operator/airlock/memory.h"
 #include "operator/airlock/release/admission.h"
@@ -41,6 +43,8 @@ class AirlockControllers {
   ImageWriter images_;
   DueImages due_images_;
   UnusedLabels unused_labels_;
+  ClaimRetention claim_retention_;
+  FluxRetries flux_retries_;
   Verifications verifications_;
   ReleaseVerifier verifier_;
   ExternalCalls external_;

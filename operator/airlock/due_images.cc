@@ -16,7 +16,7 @@
 namespace rempart::airlock {
 namespace {
 
-constexpr std::size_t kMaxAirlockInKey = 100, kMaxConfigMapKey = 253;
+constexpr std::size_t kMaxAirlockInKey = 100, kMaxConfigMapKey = 253, kChartIdDigits = 12;
 
 // One underscore separates names, so two stand for any other sign within a name.
 std::string VariablePart(std::string_view name) {
@@ -44,6 +44,12 @@ Json CompleteValues(const api::ReleaseTerms& terms, const Json& images) {
 
 }  // namespace
 
+std::string ChartValuesJson(const api::Release& release, const api::Airlock& airlock) {
+  const api::ReleaseTerms terms = TermsToInstall(release, airlock);
+  if (terms.image_values.empty()) return {};
+  return CompactJson(CompleteValues(terms, NestImageValues(terms.image_values, airlock.registry)));
+}
+
 kube::Labels ImageVariables(const api::Release& release, const api::Airlock& airlock, const std::string& ns) {
   const std::string& registry = airlock.registry;
   std::string prefix =
@@ -54,13 +60,18 @@ kube::Labels ImageVariables(const api::Release& release, const api::Airlock& air
     const std::string key = prefix + VariablePart(image.name), scheme = image.is_chart() ? "oci://" : "";
     data[key + "repository"] = fmt::format("{}{}/{}", scheme, registry, image.repository);
     data[key + "digest"] = image.digest;
-    if (image.is_chart())
+    if (image.is_chart()) {
       data[key + "reconcile"] = "enabled";
-    else
+      data[key + "id"] = image.digest.substr(image.digest.find(':') + 1, kChartIdDigits);
+    } else {
       data[key + "image"] = registry + "/" + image.ref();
+    }
   }
-  if (const api::ReleaseTerms terms = TermsToInstall(release, airlock); !terms.image_values.empty())
-    data[prefix + "values"] = CompactJson(CompleteValues(terms, NestImageValues(terms.image_values, registry)));
+  if (std::string values = ChartValuesJson(release, airlock); !values.empty())
+    data[prefix + "values"] = std::move(values);
+  if (!airlock.waves.empty())
+    data[prefix + "timeout"] =
+        FormatDuration(std::ranges::max_element(airlock.waves, {}, &api::Wave::fail_after)->fail_after);
   std::erase_if(data, [](const auto& one) { return one.first.size() > kMaxConfigMapKey; });
   return data;
 }
@@ -83,12 +94,22 @@ kube::Labels ImageValues(const api::Release& release, const api::Airlock& airloc
                       : release.images.size() == 1 ? UsualImageValues(release.images.front(), registry)
                                                    : all;
   data[channel + ".chart"] = "oci://" + registry + "/" + release.chart->ref();
+  data[channel + ".chart-version"] = release.chart->chart_version;
   data[channel + ".release"] = release.meta.key.name;
   data[channel + ".attempt"] = std::to_string(release.attempt);
   data[channel + ".helm-release"] = terms.helm_release;
   data[channel + ".image-values"] = yaml(images);
   data[channel + ".values"] = yaml(CompleteValues(terms, images));
   return data;
+}
+
+// Only outside all regions: a tenant must not read what runs in other tenants' namespaces.
+std::vector<std::string> ListedNamespaces(const cache::Caches& caches, const ImagesConfigMap& map) {
+  const auto ns = map.namespaces.empty() ? nullptr : caches.namespaces.Get({"", map.meta.key.ns});
+  const auto governs = [&](const cache::RegionPtr& region) {
+    return RegionNamespaces(caches, region->meta.key.name).Contains(*ns);
+  };
+  return ns && std::ranges::none_of(caches.regions.List(), governs) ? map.namespaces : std::vector<std::string>();
 }
 
 void DueImages::Describe(const api::Airlock& airlock, const ChannelPlan& plan, ByNamespace& due) const {
@@ -158,7 +179,8 @@ std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const st
   for (const auto& map : stores_.config_maps.List()) subscribe(map->meta.key.ns);
   for (const auto& map : stores_.variables.List()) {
     subscribe(map->meta.key.ns);
-    for (const std::string& ns : ListedBy(*map)) subscribe(readers.emplace(ns, map->meta.key.ns)->first);
+    for (const std::string& ns : ListedNamespaces(services_.caches, *map))
+      subscribe(readers.emplace(ns, map->meta.key.ns)->first);
   }
   // Helm and Flux install what the ConfigMap names at once, so it keeps its entries until the API server admits more.
   std::erase_if(due, [&](const auto& one) {
@@ -185,16 +207,6 @@ void DueImages::Forget(const std::string& airlock) {
   std::erase_if(due_, [&](const auto& one) { return one.first.first == airlock; });
 }
 
-// Only outside all regions: a tenant must not read what runs in other tenants' namespaces.
-std::vector<std::string> DueImages::ListedBy(const ImagesConfigMap& map) const {
-  const auto ns = map.namespaces.empty() ? nullptr : services_.caches.namespaces.Get({"", map.meta.key.ns});
-  const auto governs = [&](const cache::RegionPtr& region) {
-    return RegionNamespaces(services_.caches, region->meta.key.name).Contains(*ns);
-  };
-  return ns && std::ranges::none_of(services_.caches.regions.List(), governs) ? map.namespaces
-                                                                              : std::vector<std::string>();
-}
-
 std::vector<DueImages::Due> DueImages::DueIn(const std::string& ns) {
   const std::scoped_lock lock(mutex_);
   std::vector<Due> all;
@@ -210,7 +222,8 @@ Result<kube::Outcome> DueImages::Reconcile(kube::ReconcileContext& context) {
   const kube::ObjectKey variables{name, std::string(api::kVariablesConfigMap)};
   std::vector<Target> targets = {{{name, std::string(api::kImagesConfigMap)}}, {variables}};
   if (const auto map = stores_.variables.Get(variables))
-    for (std::string& other : ListedBy(*map)) targets.push_back({variables, std::move(other)});
+    for (std::string& other : ListedNamespaces(services_.caches, *map))
+      targets.push_back({variables, std::move(other)});
   Status done;
   for (const Target& target : targets)
     for (const Due& due : DueIn(target.about.empty() ? name : target.about))

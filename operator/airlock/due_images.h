@@ -19,6 +19,10 @@ namespace rempart::airlock {
 kube::Labels ImageValues(const api::Release& release, const api::Airlock& airlock);
 // `ns` begins each name; "" for the ConfigMap's own namespace.
 kube::Labels ImageVariables(const api::Release& release, const api::Airlock& airlock, const std::string& ns);
+// The chart's complete values as compact JSON; "" unless the channel maps its images.
+std::string ChartValuesJson(const api::Release& release, const api::Airlock& airlock);
+// Returns the other namespaces whose values the ConfigMap gets.
+std::vector<std::string> ListedNamespaces(const cache::Caches& caches, const ImagesConfigMap& map);
 
 // Its keys are {"", namespace}. Owned by AirlockControllers; thread-safe.
 class DueImages {
@@ -47,8 +51,6 @@ class DueImages {
     std::string about{};  // another namespace; "" for its own
   };
 
-  // Returns the other namespaces whose values the ConfigMap gets.
-  std::vector<std::string> ListedBy(const ImagesConfigMap& map) const;
   void Describe(const api::Airlock& airlock, const ChannelPlan& plan, ByNamespace& due) const;
   std::vector<Due> DueIn(const std::string& ns);
   Status Apply(const Target& target, const Due& due, kube::ReconcileContext& context);

@@ -41,6 +41,15 @@ bool IsNewerRelease(const Stores& stores, const std::string& name, const std::st
   return one && other && CompareVersions(one->version, other->version) > 0;
 }
 
+// The Helm releases of a namespace read one ConfigMap, so none can be updated without the others.
+void ShareRiskToClaims(std::vector<Follower>& followers) {
+  std::set<std::string> namespaces;
+  for (const Follower& one : followers)
+    if (one.installation.risks_claims) namespaces.insert(one.key.ns);
+  for (Follower& one : followers)
+    if (one.shares_values && namespaces.contains(one.key.ns)) one.installation.risks_claims = true;
+}
+
 }  // namespace
 
 std::map<std::string, std::vector<Follower>> Followers::Of(const api::Airlock& airlock, WallTime now) {
@@ -60,7 +69,10 @@ std::map<std::string, std::vector<Follower>> Followers::Of(const api::Airlock& a
   }
   AddPlain(airlock, now, channels);
   AddFailedInstalls(airlock, channels);
-  for (auto& [channel, followers] : channels) std::ranges::sort(followers, {}, &Follower::key);
+  for (auto& [channel, followers] : channels) {
+    std::ranges::sort(followers, {}, &Follower::key);
+    ShareRiskToClaims(followers);
+  }
   ForgetOthers(airlock, now);
   return channels;
 }
@@ -79,10 +91,11 @@ void Followers::AddPlain(const api::Airlock& airlock, WallTime now, Channels& ch
     const auto wave = airlock.WaveOf(ns->labels, one->subscription->labels);
     if (!wave) continue;
     kube::ObjectKey key = PlainKey(*one);
-    if (!one->helm || one->helm->release.empty() || !memory_.stores.ChannelHasChart(airlock.meta.key.name, channel))
-      channels[channel].push_back(Observe(airlock, {std::move(key), one->meta, channel, *wave, nullptr, one}, now));
-    else if (const auto seen = tracked_.find(key); seen == tracked_.end() || seen->second.round != round_)
+    if (const auto seen = tracked_.find(key); seen != tracked_.end() && seen->second.round == round_) continue;
+    if (IsInstalledAsWhole(airlock, *one))
       AddInstallation(airlock, {caches_, memory_, airlock.meta.key.name, one}, *wave, now, channels[channel]);
+    else
+      channels[channel].push_back(Observe(airlock, {std::move(key), one->meta, channel, *wave, nullptr, one}, now));
   }
 }
 
@@ -160,7 +173,7 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   const bool chart_is_new = !tracked.chart.empty() && NewestProvenWith(tracked.chart).empty();
   follower.lacks_chart = chart_is_new && !tracked.shows_chart;
   follower.images = tracked.images;
-  if (source.installing) follower.installation.phase = Installation::Phase::kRunning;
+  follower.installation = source.installation;
   // Only the chart that created it answers for it.
   follower.added_by_chart = tracked.added_by_chart = tracked.added_by_chart && (chart_is_new || tracked.runs.empty());
   TrackChange(tracked, wave.fail_after, now, follower);
@@ -177,7 +190,7 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   tracked.state.Observe(
       {source.child.get(),
        source.helm != nullptr && tracked.images.empty() ? source.child->image_digests.get() : tracked.digests, pods,
-       wave.fail_after, now, ended, (chart_is_new || rolled_back) && tracked.shows_chart, source.installing,
+       wave.fail_after, now, ended, (chart_is_new || rolled_back) && tracked.shows_chart, !source.installation.done(),
        source.child && HasSucceededJob(*source.child, tracked)},
       follower);
   if (chart_is_new && tracked.shows_chart)

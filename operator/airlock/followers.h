@@ -7,8 +7,10 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
+#include "operator/airlock/flux_installer.h"
 #include "operator/airlock/follower_state.h"
 #include "operator/airlock/helm_installation.h"
 #include "operator/airlock/memory.h"
@@ -35,7 +37,8 @@ class Followers {
     cache::ChildPtr child;
     const HelmInstallation* helm = nullptr;
     const Follower* anchor = nullptr;  // of `helm`; null for the anchor itself
-    bool installing = false, added_by_chart = false;
+    Installation installation{};
+    bool added_by_chart = false;
   };
   // A Helm release between plans.
   struct TrackedInstallation {
@@ -43,7 +46,8 @@ class Followers {
     WallTime kept_until{};   // without an anchor: an upgrade may rename it, and the label follows later
     bool was_ready = false;  // all of it, before the upgrade that is under way
     std::string idle_task;
-    WallTime idle_since{};
+    WallTime idle_since{}, progressed{};  // the second: when a Job last worked, or one more pod became ready
+    FluxInstaller flux{};
   };
   using Channels = std::map<std::string, std::vector<Follower>>;
   struct Tracked {
@@ -65,6 +69,11 @@ class Followers {
   void AddPlain(const api::Airlock& airlock, WallTime now, Channels& channels);
   void AddInstallation(const api::Airlock& airlock, const HelmInstallation& helm, std::size_t wave, WallTime now,
                        std::vector<Follower>& followers);
+  // What the installer and the chart's Jobs do with the assigned release, which may be null.
+  std::pair<Installation, TaskProgress> AskInstaller(const api::Airlock& airlock, const HelmInstallation& helm,
+                                                     const api::ReleasePtr& given, std::size_t wave, WallTime now);
+  api::ReleasePtr FindUnassigned(const api::Airlock& airlock, const HelmInstallation& helm, std::size_t wave) const;
+  bool IsInstalledAsWhole(const api::Airlock& airlock, const api::Child& child) const;
   std::optional<InstallFailure> FindIncompleteUpgrade(const HelmInstallation& helm, const Follower& anchor,
                                                       Duration fail_after) const;
   void AddFailedInstalls(const api::Airlock& airlock, Channels& channels);

@@ -8,6 +8,68 @@
 #include "operator/airlock/release/membership.h"
 
 namespace rempart::airlock {
+namespace {
+
+// The installer's word comes first. A failure that it may still take back yields to a Job that fails sooner.
+std::optional<InstallFailure> ChooseFailure(std::optional<InstallFailure> of_installer,
+                                            std::optional<InstallFailure> of_task) {
+  if (!of_installer || !of_task) return of_installer ? of_installer : of_task;
+  const bool is_sooner = of_task->began >= of_installer->began && of_task->counts_from < of_installer->counts_from;
+  return is_sooner ? of_task : of_installer;
+}
+
+}  // namespace
+
+// Without a chart in its releases, only Flux says what became of an upgrade, and only if it writes the images.
+bool Followers::IsInstalledAsWhole(const api::Airlock& airlock, const api::Child& child) const {
+  if (!child.helm || child.helm->release.empty()) return false;
+  return memory_.stores.ChannelHasChart(airlock.meta.key.name, child.subscription->channel) ||
+         (child.subscription->owner_writes &&
+          FindFluxRelease(caches_, memory_, {child.meta.key.ns, child.helm->release}, child.helm->flux_namespace));
+}
+
+// A new workload has no assignment yet, and none has after a restart. It must not pass for installed meanwhile.
+api::ReleasePtr Followers::FindUnassigned(const api::Airlock& airlock, const HelmInstallation& helm,
+                                          std::size_t wave) const {
+  const cache::ChildPtr& first = helm.workloads().front();
+  const std::string& channel = first->subscription->channel;
+  if (auto attempted = memory_.stores.releases.Get({"", helm.FindAttempted()});
+      attempted && attempted->airlock == airlock.meta.key.name && attempted->channel == channel &&
+      helm.flux() != nullptr)
+    return attempted;
+  Tracked running{.wave = airlock.waves[wave].name};
+  FindRunning(airlock, {PlainKey(*first), first->meta, channel, wave, nullptr, first, &helm}, nullptr, running);
+  return memory_.stores.releases.Get({"", running.runs});
+}
+
+std::pair<Installation, TaskProgress> Followers::AskInstaller(const api::Airlock& airlock, const HelmInstallation& helm,
+                                                              const api::ReleasePtr& given, std::size_t wave,
+                                                              WallTime now) {
+  const api::ReleasePtr release = given ? given : FindUnassigned(airlock, helm, wave);
+  const api::FluxRelease* flux = helm.flux();
+  // Else the operator writes the images.
+  if (!release || !(release->chart || (flux != nullptr && helm.workloads().front()->subscription->owner_writes)))
+    return {};
+  const Duration fail_after = airlock.waves[wave].fail_after;
+  TrackedInstallation& tracked = installations_[helm.key()];
+  TaskProgress tasks = helm.TasksOf(*release);
+  if (std::exchange(tracked.idle_task, tasks.idle_task) != tasks.idle_task) tracked.idle_since = now;
+  if (!tasks.idle_task.empty() && !tasks.failure)
+    tasks.failure = {release->meta.key.name, InstallFailure::Cause::kJob, tasks.idle_task, tasks.idle_task_created,
+                     tracked.idle_since + fail_after};
+  Installation installation = flux == nullptr
+                                  ? helm.ReportOf(*release)
+                                  : tracked.flux.Observe({*flux, *release, airlock, memory_.stores, fail_after, now});
+  if (!given) tracked.flux = {};  // it has not seen when the namespace got its release
+  if (tasks.is_running) installation.phase = Installation::Phase::kRunning;
+  installation.attempted = helm.FindAttempted();
+  installation.risks_claims =
+      flux != nullptr && flux->uninstalls_on_failure && !memory_.helm.ClaimsOf(helm.key()).empty();
+  if (installation.risks_claims && installation.done())
+    installation.message = "HelmRelease " + flux->meta.key.ToString() +
+                           " would delete claims if an upgrade failed: set upgrade.remediation.strategy to rollback";
+  return {std::move(installation), std::move(tasks)};
+}
 
 // All workloads of a Helm release are in the wave of its anchor, since one upgrade changes them all.
 void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallation& helm, std::size_t wave,
@@ -19,19 +81,22 @@ void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallat
   tracked.round = round_;
   tracked.kept_until = now + WatchTime(fail_after);
   const auto given = memory_.stores.releases.Get({"", memory_.assignments.Get(PlainKey(*first)).value_or("")});
-  InstallProgress progress = given && given->chart ? helm.ProgressOf(*given) : InstallProgress();
-  if (std::exchange(tracked.idle_task, progress.idle_task) != progress.idle_task) tracked.idle_since = now;
+  auto [installation, tasks] = AskInstaller(airlock, helm, given, wave, now);
 
+  const Installation shared{
+      .phase = installation.phase, .message = installation.message, .risks_claims = installation.risks_claims};
   const auto observe = [&](const cache::ChildPtr& child, const Follower* anchor, bool is_upgrading) {
-    return Observe(airlock,
-                   {PlainKey(*child), child->meta, channel, wave, nullptr, child, &helm, anchor, progress.is_running,
-                    is_upgrading && tracked.was_ready},
-                   now);
+    Follower follower = Observe(airlock,
+                                {PlainKey(*child), child->meta, channel, wave, nullptr, child, &helm, anchor, shared,
+                                 is_upgrading && tracked.was_ready},
+                                now);
+    tracked.progressed = std::max(tracked.progressed, follower.progressed);
+    return follower;
   };
   Follower anchor = observe(first, nullptr, true);
   // A workload that appears later comes from the tenant's own change of values.
   const bool is_upgrading =
-      progress.is_running || anchor.runs != anchor.given || now < tracked_.at(anchor.key).runs_since + fail_after;
+      !installation.done() || anchor.runs != anchor.given || now < tracked_.at(anchor.key).runs_since + fail_after;
   const auto runs = memory_.stores.releases.Get({"", anchor.runs});
   bool all_ready = anchor.ready;
   for (const cache::ChildPtr& child : helm.workloads() | std::views::drop(1)) {
@@ -44,12 +109,16 @@ void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallat
   if (runs && IsProven(*runs) && (all_ready || !given || given == runs)) tracked.was_ready = all_ready;
   if (runs && !IsProven(*runs) && !is_upgrading) tracked.was_ready = false;
 
-  anchor.installation.failure = std::move(progress.failure);
-  if (given && !progress.idle_task.empty() && !anchor.installation.failure)
-    anchor.installation.failure = {given->meta.key.name, InstallFailure::Cause::kJob, progress.idle_task,
-                                   progress.idle_task_created, tracked.idle_since + fail_after};
-  if (!anchor.installation.failure && !progress.is_running)
-    anchor.installation.failure = FindIncompleteUpgrade(helm, anchor, fail_after);
+  if (tasks.is_running && tasks.idle_task.empty()) tracked.progressed = now;
+  // Flux's timeout may be shorter than what failAfter allows.
+  if (auto& failure = installation.failure; failure && failure->cause == InstallFailure::Cause::kTimeout) {
+    failure->counts_from = std::max(failure->began, tracked.progressed) + fail_after;
+    installation.outlasted_timeout = helm.flux()->status.is_stalled && all_ready && !tasks.is_running && !tasks.failure;
+  }
+  installation.failure = ChooseFailure(std::move(installation.failure), std::move(tasks.failure));
+  if (helm.flux() == nullptr && !installation.failure && installation.done())
+    installation.failure = FindIncompleteUpgrade(helm, anchor, fail_after);
+  anchor.installation = std::move(installation);
   anchor.data = helm.FindNewestData();
   followers.push_back(std::move(anchor));
 }
@@ -79,34 +148,40 @@ std::optional<InstallFailure> Followers::FindIncompleteUpgrade(const HelmInstall
 // A first install can fail before it has a workload that follows the channel. The Helm release then stands for them.
 void Followers::AddFailedInstalls(const api::Airlock& airlock, Channels& channels) {
   const Stores& stores = memory_.stores;
-  const auto add = [&](const std::string& ns_name, const api::HelmInstall& install) {
-    const auto known = installations_.find({ns_name, install.name});
-    if (install.phase != api::HelmInstall::Phase::kFailed ||
-        (known != installations_.end() && known->second.round == round_))
-      return;
-    const auto ns = caches_.namespaces.Get({"", ns_name});
+  // Returns the workload that stands for the Helm release, if `release` is rolling out in its namespace.
+  const auto add = [&](const kube::ObjectKey& helm_release, const api::ReleasePtr& release) -> Follower* {
+    const auto known = installations_.find(helm_release);
+    const auto ns = caches_.namespaces.Get({"", helm_release.ns});
     const auto wave = ns ? airlock.WaveOf(ns->labels, {}) : std::nullopt;
-    if (!wave || !RegionNamespaces(caches_, airlock.region).Contains(*ns)) return;
-    for (const api::ReleasePtr& release : install.release.empty()
-                                              ? stores.ReleasedWith(ChartKey(install.chart_digest))
-                                              : std::vector{stores.releases.Get({"", install.release})}) {
-      if (!release || release->airlock != airlock.meta.key.name || release->state != ToString(State::kRollingOut) ||
-          !IsInstallOf(install, *release) || std::ranges::count(release->started_waves, airlock.waves[*wave].name) == 0)
-        continue;
-      const kube::ObjectKey key{ns_name, "helm/" + install.name};
-      if (std::exchange(tracked_[key].round, round_) == round_) return;
-      channels[release->channel].push_back(
-          {.key = key,
-           .wave = *wave,
-           .shares_values = true,
-           .owner_writes = true,
-           .installation = {.failure = InstallFailure{.release = release->meta.key.name,
-                                                      .began = install.began.value_or(WallTime::max())}}});
-    }
+    if ((known != installations_.end() && known->second.round == round_) || !wave || !release ||
+        release->airlock != airlock.meta.key.name || release->state != ToString(State::kRollingOut) ||
+        std::ranges::count(release->started_waves, airlock.waves[*wave].name) == 0 ||
+        !RegionNamespaces(caches_, airlock.region).Contains(*ns))
+      return nullptr;
+    const kube::ObjectKey key{helm_release.ns, "helm/" + helm_release.name};
+    if (std::exchange(tracked_[key].round, round_) == round_) return nullptr;
+    return &channels[release->channel].emplace_back(
+        Follower{.key = key,
+                 .wave = *wave,
+                 .shares_values = true,
+                 .owner_writes = true,
+                 .installation = {.phase = Installation::Phase::kPending,
+                                  .failure = InstallFailure{.release = release->meta.key.name}}});
   };
+  for (const auto& flux : memory_.helm.flux_releases.List()) {
+    const api::FluxStatus& status = flux->status;
+    if (status.phase != api::FluxStatus::Phase::kFailed || FindFluxRelease(caches_, memory_, flux->release, "") != flux)
+      continue;
+    for (const api::ReleasePtr& release : stores.ReleasedWith(ChartKey(status.chart_digest)))
+      if (Follower* one = add(flux->release, release))
+        one->installation = FluxInstaller().Observe(
+            {*flux, *release, airlock, stores, airlock.waves[one->wave].fail_after, status.since});
+  }
   for (const auto& map : stores.config_maps.List())
-    for (const api::HelmInstall& install : map->installs) add(map->meta.key.ns, install);
-  for (const auto& flux : memory_.helm.flux_releases.List()) add(flux->meta.key.ns, flux->install);
+    for (const api::HelmInstall& install : map->installs)
+      if (const auto release = stores.releases.Get({"", install.release});
+          release && install.phase == api::HelmInstall::Phase::kFailed && IsInstallOf(install, *release))
+        add({map->meta.key.ns, install.name}, release);
 }
 
 }  // namespace rempart::airlock

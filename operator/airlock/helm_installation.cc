@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <cctype>
-#include <iterator>
 #include <set>
 #include <utility>
 
+#include "operator/airlock/due_images.h"
+#include "operator/airlock/flux_installer.h"
 #include "operator/airlock/release/membership.h"
 #include "operator/airlock/rollout/version.h"
 
@@ -27,15 +28,27 @@ bool HasDigest(const api::Release& release, std::string_view digest) {
   return std::ranges::count(release.images, digest, &api::ReleaseImage::digest) > 0;
 }
 
-void NoteFailure(InstallFailure failure, InstallProgress& progress) {
+void NoteFailure(InstallFailure failure, TaskProgress& progress) {
   if (!progress.failure || failure.began > progress.failure->began) progress.failure = std::move(failure);
 }
 
 }  // namespace
 
 bool IsInstallOf(const api::HelmInstall& install, const api::Release& release) {
-  if (!install.release.empty()) return install.release == release.meta.key.name && install.attempt == release.attempt;
-  return release.chart && install.chart_digest == release.chart->digest;
+  return install.release == release.meta.key.name && install.attempt == release.attempt;
+}
+
+std::shared_ptr<const api::FluxRelease> FindFluxRelease(const cache::Caches& caches, const Memory& memory,
+                                                        const kube::ObjectKey& release, const std::string& origin) {
+  const auto all = memory.helm.FluxReleasesOf(release);
+  for (const std::string& ns : {origin, release.ns})
+    for (const auto& one : all)
+      if (one->meta.key.ns == ns) return one;
+  for (const auto& one : all)
+    if (const auto map = memory.stores.variables.Get({one->meta.key.ns, std::string(api::kVariablesConfigMap)});
+        map && std::ranges::count(ListedNamespaces(caches, *map), release.ns) > 0)
+      return one;
+  return nullptr;
 }
 
 HelmInstallation::HelmInstallation(const cache::Caches& caches, const Memory& memory, std::string airlock,
@@ -59,14 +72,13 @@ HelmInstallation::HelmInstallation(const cache::Caches& caches, const Memory& me
   }
   for (const cache::ChildPtr& job : memory.failed_jobs.In(key_.ns))
     if (Includes(*job, has_other_channel)) jobs_.push_back(job);
-  if (const auto map = memory.stores.config_maps.Get({key_.ns, std::string(api::kImagesConfigMap)})) {
-    std::ranges::copy_if(map->installs, std::back_inserter(installs_),
-                         [&](const api::HelmInstall& one) { return one.name == key_.name; });
+  flux_ = FindFluxRelease(caches, memory, key_, workloads_.front()->helm->flux_namespace);
+  if (flux_) {
+    version_ = flux_->meta.resource_version;
+  } else if (const auto map = memory.stores.config_maps.Get({key_.ns, std::string(api::kImagesConfigMap)})) {
+    if (const auto it = std::ranges::find(map->installs, key_.name, &api::HelmInstall::name); it != map->installs.end())
+      report_ = *it;
     version_ = map->meta.resource_version;
-  }
-  for (const auto& flux : memory.helm.FluxReleasesOf(key_)) {
-    installs_.push_back(flux->install);
-    version_ += flux->meta.resource_version;
   }
   for (const cache::ChildPtr& one : workloads_) version_ += one->meta.resource_version;
 }
@@ -90,9 +102,15 @@ bool HelmInstallation::Includes(const api::Child& child, bool has_other_channel)
          });
 }
 
-const api::HelmInstall* HelmInstallation::FindInstall(const api::Release& release) const {
-  const auto it = std::ranges::find_if(installs_, [&](const auto& one) { return IsInstallOf(one, release); });
-  return it == installs_.end() ? nullptr : &*it;
+bool HelmInstallation::HasAttempted(const api::Release& release) const {
+  return flux_ ? HasAttemptedChart(*flux_, release) : report_ && IsInstallOf(*report_, release);
+}
+
+std::string HelmInstallation::FindAttempted() const {
+  if (!flux_) return report_ ? report_->release : "";
+  // A chart that several releases share does not tell which of them it was.
+  const auto releases = memory_.stores.ReleasedWith(ChartKey(flux_->status.chart_digest));
+  return releases.size() == 1 ? releases.front()->meta.key.name : "";
 }
 
 // Returns nothing if the object does not say which version of the chart it comes from.
@@ -102,7 +120,7 @@ std::optional<bool> HelmInstallation::NamesChart(const api::Child& child, const 
   if (marks.chart_digest.empty() && !IsLabelOf(marks.chart_label, *release.chart)) return std::nullopt;
   return ShowsChart(marks.chart_label, marks.chart_digest, release, memory_.stores) ||
          (marks.chart_digest.empty() && LabelNamesChart(marks.chart_label, *release.chart, false) &&
-          FindInstall(release) != nullptr);
+          HasAttempted(release));
 }
 
 // Whether the workloads have the release's images, and no earlier or reported release with another chart has them all.
@@ -114,7 +132,7 @@ bool HelmInstallation::ImagesIdentify(const api::Release& release) const {
   if (digests.empty()) return false;
   return std::ranges::none_of(memory_.stores.ReleasedWith(*digests.begin()), [&](const api::ReleasePtr& other) {
     return other->channel == channel_ &&
-           (CompareVersions(other->version, release.version) < 0 || FindInstall(*other) != nullptr) &&
+           (CompareVersions(other->version, release.version) < 0 || HasAttempted(*other)) &&
            (!other->chart || !release.chart || other->chart->digest != release.chart->digest) &&
            std::ranges::all_of(digests, [&](const std::string& digest) { return HasDigest(*other, digest); });
   });
@@ -123,11 +141,10 @@ bool HelmInstallation::ImagesIdentify(const api::Release& release) const {
 bool HelmInstallation::RunsChart(const api::Child& workload, const api::Release& release) const {
   if (!release.chart) return true;
   // Only a report tells two sets of values for one chart apart.
-  for (const api::HelmInstall& install : installs_)
-    if (const auto other = memory_.stores.releases.Get({"", install.release});
-        other && other->chart && other->chart->digest == release.chart->digest &&
-        InstallKey(*other) != InstallKey(release))
-      return false;
+  if (const auto other = report_ ? memory_.stores.releases.Get({"", report_->release}) : nullptr;
+      other && other->chart && other->chart->digest == release.chart->digest &&
+      InstallKey(*other) != InstallKey(release))
+    return false;
   if (const auto own = NamesChart(workload, release)) return *own;
   bool any_says = false;
   for (const cache::ChildPtr& other : workloads_) {
@@ -136,7 +153,7 @@ bool HelmInstallation::RunsChart(const api::Child& workload, const api::Release&
     any_says = any_says || says.has_value();
   }
   // An umbrella chart, or one that sets no label. The last is for a chart that is not named like its repository.
-  return !any_says && (FindInstall(release) != nullptr || ImagesIdentify(release) ||
+  return !any_says && (HasAttempted(release) || ImagesIdentify(release) ||
                        ShowsChart(workloads_.front()->helm->chart_label, "", release, memory_.stores));
 }
 
@@ -145,7 +162,7 @@ bool HelmInstallation::IsJobOf(const api::Child& job, const api::Release& releas
          std::ranges::all_of(MatchImages(job, nullptr, release, memory_.stores), &ImageMatch::Applied);
 }
 
-void HelmInstallation::AddBarePods(const api::Release& release, InstallProgress& progress) const {
+void HelmInstallation::AddBarePods(const api::Release& release, TaskProgress& progress) const {
   // The second are hooks without a label.
   for (const std::string& owner : {"helm/" + key_.name, std::string("helm/")}) {
     for (const cache::PodPtr& pod : caches_.PodsOfOwner({key_.ns, owner})) {
@@ -162,8 +179,8 @@ void HelmInstallation::AddBarePods(const api::Release& release, InstallProgress&
   }
 }
 
-InstallProgress HelmInstallation::ProgressOf(const api::Release& release) const {
-  InstallProgress progress;
+TaskProgress HelmInstallation::TasksOf(const api::Release& release) const {
+  TaskProgress progress;
   const std::string& name = release.meta.key.name;
   AddBarePods(release, progress);
   bool any_works = false;
@@ -179,13 +196,13 @@ InstallProgress HelmInstallation::ProgressOf(const api::Release& release) const 
     any_works = any_works || job->ready > 0;
   }
   if (any_works) progress.idle_task.clear();
-  if (const api::HelmInstall* install = FindInstall(release)) {
-    progress.is_running = progress.is_running || install->phase == InstallPhase::kRunning;
-    if (install->phase == InstallPhase::kFailed &&
-        (!progress.failure || install->began > progress.failure->began || !install->began))
-      progress.failure = {.release = name, .began = install->began.value_or(WallTime::max())};
-  }
   return progress;
+}
+
+Installation HelmInstallation::ReportOf(const api::Release& release) const {
+  if (!report_ || !IsInstallOf(*report_, release) || report_->phase == InstallPhase::kDeployed) return {};
+  if (report_->phase == InstallPhase::kRunning) return {.phase = Installation::Phase::kRunning};
+  return {.phase = Installation::Phase::kPending, .failure = InstallFailure{.release = release.meta.key.name}};
 }
 
 std::optional<DeletableData> HelmInstallation::FindNewestData() const {
@@ -195,7 +212,8 @@ std::optional<DeletableData> HelmInstallation::FindNewestData() const {
     if (!newest || meta.created > newest->created) newest = {kind + meta.key.name, meta.created};
   };
   for (const auto& one : memory_.helm.DataOf(key_))
-    add(one->meta.key.ns.empty() ? "customresourcedefinition/" : "persistentvolumeclaim/", one->meta);
+    if (!one->is_kept)
+      add(one->meta.key.ns.empty() ? "customresourcedefinition/" : "persistentvolumeclaim/", one->meta);
   for (const cache::ChildPtr& one : workloads_)
     if (one->deletes_claims && !one->helm->release.empty() && !one->helm->is_kept) add("statefulset/", one->meta);
   return newest;

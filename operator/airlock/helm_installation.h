@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,8 +14,8 @@
 
 namespace rempart::airlock {
 
-// What the chart's Jobs and bare pods, and Helm itself, are doing with one release.
-struct InstallProgress {
+// What the chart's Jobs and bare pods are doing with one release.
+struct TaskProgress {
   bool is_running = false;
   std::string idle_task;  // an unfinished Job or pod, if none of them has a ready pod
   WallTime idle_task_created{};
@@ -29,33 +30,47 @@ class HelmInstallation {
   const kube::ObjectKey& key() const { return key_; }
   // The anchor first. Others count without a label, unless they follow another channel.
   const std::vector<cache::ChildPtr>& workloads() const { return workloads_; }
+  // The HelmRelease that installs it, or null.
+  const api::FluxRelease* flux() const { return flux_.get(); }
   // Changes whenever an answer of RunsChart may.
   std::uint64_t version() const { return version_; }
 
   // Whether the release's chart installed this workload. A subchart's workload relies on the others.
   bool RunsChart(const api::Child& workload, const api::Release& release) const;
   bool HasChannelImage(const api::Child& child) const;
-  InstallProgress ProgressOf(const api::Release& release) const;
+  TaskProgress TasksOf(const api::Release& release) const;
+  // What `release deploy` reports of the release. Done if it reports nothing: only the workloads tell then.
+  Installation ReportOf(const api::Release& release) const;
+  // The release of the installer's last attempt; "" if that is not known.
+  std::string FindAttempted() const;
   std::optional<DeletableData> FindNewestData() const;
 
  private:
   bool Includes(const api::Child& child, bool has_other_channel) const;
   std::optional<bool> NamesChart(const api::Child& child, const api::Release& release) const;
   bool ImagesIdentify(const api::Release& release) const;
-  const api::HelmInstall* FindInstall(const api::Release& release) const;
+  bool HasAttempted(const api::Release& release) const;
   bool IsJobOf(const api::Child& job, const api::Release& release) const;
-  void AddBarePods(const api::Release& release, InstallProgress& progress) const;
+  void AddBarePods(const api::Release& release, TaskProgress& progress) const;
 
   const cache::Caches& caches_;
   const Memory& memory_;
   std::string airlock_, channel_;
   kube::ObjectKey key_;
   std::vector<cache::ChildPtr> workloads_, jobs_;
-  std::vector<api::HelmInstall> installs_;
+  // At most one of the two.
+  std::shared_ptr<const api::FluxRelease> flux_;
+  std::optional<api::HelmInstall> report_;
   std::uint64_t version_ = 0;
 };
 
-// Whether `release deploy` or Flux attempted to install this release, in its present attempt.
+// Whether `release deploy` attempted to install this release, in its present attempt.
 bool IsInstallOf(const api::HelmInstall& install, const api::Release& release);
+
+// Returns the HelmRelease that installs a Helm release, or null. Anybody can name another's namespace as a target. So
+// one from elsewhere counts only if it is in `origin`, the namespace that the Helm release's workloads name, or if the
+// variables of its own namespace, which is in no region, list the target.
+std::shared_ptr<const api::FluxRelease> FindFluxRelease(const cache::Caches& caches, const Memory& memory,
+                                                        const kube::ObjectKey& release, const std::string& origin);
 
 }  // namespace rempart::airlock

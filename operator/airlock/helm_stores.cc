@@ -10,15 +10,19 @@ HelmStores::HelmStores()
     : claims("persistentvolumeclaims", api::DecodeHelmData),
       definitions("customresourcedefinitions", api::DecodeHelmData),
       flux_releases("helmreleases", api::DecodeFluxRelease),
-      flux_by_release_(flux_releases.AddIndex(
-          [](const api::FluxRelease& one, const auto& emit) { emit(one.meta.key.ns + "/" + one.install.name); })) {
+      flux_by_release_(
+          flux_releases.AddIndex([](const api::FluxRelease& one, const auto& emit) { emit(one.release.ToString()); })) {
   for (auto* store : {&claims, &definitions})
     data_by_release_ =
         store->AddIndex([](const api::HelmData& one, const auto& emit) { emit(one.release.ToString()); });
 }
 
+std::vector<std::shared_ptr<const api::HelmData>> HelmStores::ClaimsOf(const kube::ObjectKey& release) const {
+  return claims.ByIndex(data_by_release_, release.ToString());
+}
+
 std::vector<std::shared_ptr<const api::HelmData>> HelmStores::DataOf(const kube::ObjectKey& release) const {
-  auto found = claims.ByIndex(data_by_release_, release.ToString());
+  auto found = ClaimsOf(release);
   std::ranges::move(definitions.ByIndex(data_by_release_, release.ToString()), std::back_inserter(found));
   return found;
 }

@@ -8,7 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "operator/api/helm.h"
+#include "operator/api/flux_release.h"
+#include "operator/api/helm_release.h"
 #include "operator/cache/caches.h"
 #include "src/kube/runtime/store.h"
 
@@ -19,6 +20,7 @@ class HelmStores {
   HelmStores();
 
   // `release`: a Helm release's namespace and name.
+  std::vector<std::shared_ptr<const api::HelmData>> ClaimsOf(const kube::ObjectKey& release) const;
   std::vector<std::shared_ptr<const api::HelmData>> DataOf(const kube::ObjectKey& release) const;
   std::vector<std::shared_ptr<const api::FluxRelease>> FluxReleasesOf(const kube::ObjectKey& release) const;
 

@@ -7,6 +7,7 @@
 
 #include "operator/api/decoded_text.h"
 #include "operator/api/governed.h"
+#include "operator/api/helm_release.h"
 #include "operator/api/observed.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
@@ -254,8 +255,7 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   if (is_ours) ReadGoverned(object, child);
   child.wanted = spec["replicas"] ? Count(spec["replicas"]) : 1;
   child.paused = kind == ChildKind::kDeployment && spec["paused"].Bool();
-  child.deletes_claims = spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"].Str() == "Delete" &&
-                         spec["volumeClaimTemplates"].Size() > 0;
+  child.deletes_claims = DeletesClaims(spec);
   child.suspended = (kind == ChildKind::kJob || kind == ChildKind::kCronJob) && spec["suspend"].Bool();
   const kube::View status = object["status"];
   child.observed_generation = status["observedGeneration"].Int();

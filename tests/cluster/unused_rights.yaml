@@ -21,9 +21,14 @@
   reason: *fallback
 - group: helm.toolkit.fluxcd.io
   resources: [helmreleases]
-  verbs: [list, watch]
+  verbs: [list, watch, patch]
   sometimes: true
-  reason: tests/integration/airlock uses it, with the chart's account; this suite's cluster has no Flux
+  reason: tests/integration/flux uses it, with the chart's account; this suite's cluster has no Flux
+- group: ""
+  resources: [persistentvolumeclaims]
+  verbs: [patch]
+  sometimes: true
+  reason: tests/integration/airlock uses it, with the chart's account; this suite installs no Helm release
 - group: ""
   resources: [nodes, namespaces, configmaps, serviceaccounts]
   verbs: [list]

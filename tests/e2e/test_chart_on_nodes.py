@@ -71,7 +71,9 @@ def test_failed_update_with_a_migration_loses_no_data(api: Api, cluster: RealClu
     uploads = api.get("PersistentVolumeClaim", "uploads", tenant.name)["metadata"]["uid"]
     wait_for_database("2.0.0")
     wait_for_restart("web")
-    cluster.run(*fail_until("WouldDeleteData").split())
+    configure(soak="1h", failAfter="5s")
+    api.wait_for_field("Release", channel.release("2.0.0"), "status.state", "GoingBack", timeout=POD_TIMEOUT)
+    configure(soak="1h")
 
     wait_for_due("1.0.0")
     deploy("1.0.0")

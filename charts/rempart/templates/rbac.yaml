@@ -198,17 +198,17 @@ rules:
   resources: [configmaps]
   resourceNames: [rempart-images, rempart-variables]
   verbs: [list, watch, create, patch]
-# A rollback must not make Helm delete a claim or a CRD. Only those that Helm manages are watched.
+# No update may make Helm delete a claim or a CRD. Only those that Helm manages are watched, and claims get an annotation.
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
-  verbs: [watch]
+  verbs: [watch, patch]
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
   verbs: [list, watch]
-# A Helm upgrade that fails under Flux counts against its wave.
+# A Helm upgrade that fails under Flux counts against its wave. Two annotations ask Flux to try again.
 - apiGroups: [helm.toolkit.fluxcd.io]
   resources: [helmreleases]
-  verbs: [list, watch]
+  verbs: [list, watch, patch]
 # Their children, also deleted when a workload changes its kind.
 - apiGroups: [apps]
   resources: [deployments, statefulsets, daemonsets]

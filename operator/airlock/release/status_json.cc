@@ -88,6 +88,7 @@ Json WavesJson(const std::vector<WaveProgress>& waves) {
     for (const auto& [name, workload] : wave.workloads) {
       Json entry = {{"name", name}, {"state", ToString(workload.standing)}, {"reason", workload.reason}};
       if (!workload.runs.empty()) entry["runs"] = workload.runs;
+      if (!workload.message.empty()) entry["message"] = workload.message;
       one["workloads"].push_back(std::move(entry));
     }
     if (wave.unnamed > 0) one["unnamed"] = wave.unnamed;
@@ -118,7 +119,7 @@ std::vector<WaveProgress> ReadWaves(const Json& status) {
     for (const Json& entry : MemberList(one, "workloads"))
       if (const auto standing = ParseStanding(MemberText(entry, "state")))
         waves.back().workloads[MemberText(entry, "name")] = {*standing, MemberText(entry, "reason"),
-                                                             MemberText(entry, "runs")};
+                                                             MemberText(entry, "runs"), MemberText(entry, "message")};
   }
   return waves;
 }

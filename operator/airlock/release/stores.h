@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "operator/api/airlock.h"
-#include "operator/api/helm.h"
+#include "operator/api/helm_release.h"
 #include "src/kube/runtime/store.h"
 
 namespace rempart::airlock {

@@ -119,6 +119,7 @@ class WaveAssignment {
     const auto in_window = [&](const PlannedRelease& one) {
       return IsStarting(follower) || WindowIsOpen(in_.rule, *one.release);
     };
+    if (follower.installation.risks_claims && !MustLeave(follower)) return Kept(follower);
     const PlannedRelease* held = Held(follower);
     if (wave_ != nullptr && !HasFailed(follower, *wave_) && (held == nullptr || !held->NewerThan(in_.current)) &&
         (follower.runs == in_.current->name() || (in_.advances && in_window(*in_.current))))
@@ -137,9 +138,13 @@ class WaveAssignment {
   // Whether it counts against maxUnavailable. Each case ends by itself, whatever its tenant does.
   bool IsUnavailable(const Follower& follower) {
     const std::string& wanted = follower.given.empty() ? follower.runs : follower.given;
-    if (!follower.has_template || wanted.empty() || follower.ReadyWith(wanted)) return false;
+    if (!follower.has_template || wanted.empty() || follower.InstalledWith(wanted)) return false;
     const Duration fail_after = in_.rule.fail_after;
     const bool is_current = wave_ != nullptr && wanted == in_.current->name();
+    // Hooks and tests can still fail it.
+    if (follower.ReadyWith(wanted))
+      return is_current && follower.installation.running() &&
+             !deadlines_.Passed(std::max(follower.given_since, follower.progressed) + fail_after);
     // The others wait to see whether the rollback has broken it.
     if (const PlannedRelease* left = Find(follower.came_from);
         left != nullptr && left->Withdrawn() && !is_current && follower.runs == wanted && !follower.ready &&

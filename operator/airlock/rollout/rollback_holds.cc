@@ -107,7 +107,10 @@ struct HoldCase {
       return RollbackHold{&one, HoldReason::kExcepted};
     // A hook may have migrated the data before any workload has the release.
     const auto began = [&](const Follower& member) {
-      return one.FailedIn(member) || (member.given == name && member.installation.running());
+      // A retry forgets where the release had failed.
+      return one.FailedIn(member) ||
+             (member.given == name && (member.installation.running() || (is_retry && !started))) ||
+             ((started || is_retry) && member.installation.attempted == name);
     };
     if (one.stops && !one.Withdrawn() && (runs || Any(began))) return RollbackHold{&one, HoldReason::kStopsOnFailure};
     if (!runs) return std::nullopt;
@@ -171,9 +174,10 @@ RollbackProblem DescribeDataHold(const std::string& ns, const std::string& data,
   return {ToString(HoldReason::kWouldDeleteData),
           Say(language,
               "namespace {0} keeps the release, because a rollback could delete {1}. To keep that and roll back, run: "
-              "kubectl annotate -n {0} {1} helm.sh/resource-policy=keep",
+              "kubectl annotate --overwrite -n {0} {1} helm.sh/resource-policy=keep",
               "l'espace de noms {0} garde la version, car un retour arrière pourrait supprimer {1}. Pour conserver cet "
-              "objet et revenir en arrière, exécutez : kubectl annotate -n {0} {1} helm.sh/resource-policy=keep",
+              "objet et revenir en arrière, exécutez : kubectl annotate --overwrite -n {0} {1} "
+              "helm.sh/resource-policy=keep",
               ns, data)};
 }
 

@@ -32,7 +32,7 @@ std::map<std::string, int> CountFailuresByNamespace(const WaveProgress& wave) {
   return counts;
 }
 
-std::string DescribeInstallFailure(const InstallFailure& failure, api::Language language) {
+std::string DescribeInstallFailure(const InstallFailure& failure, const std::string& message, api::Language language) {
   switch (failure.cause) {
     case InstallFailure::Cause::kJob:
       return Say(language, "the chart's {} failed", "{} du chart a échoué", failure.object);
@@ -40,9 +40,11 @@ std::string DescribeInstallFailure(const InstallFailure& failure, api::Language 
       return Say(language, "Helm upgraded only a part of the chart, and not {}",
                  "Helm n'a mis à jour qu'une partie du chart, sans {}", failure.object);
     case InstallFailure::Cause::kHelm:
+    case InstallFailure::Cause::kTimeout:
       break;
   }
-  return Say(language, "Helm failed to install the chart", "Helm n'a pas pu installer le chart");
+  return Say(language, "Helm failed to install the chart", "Helm n'a pas pu installer le chart") +
+         (message.empty() ? "" : " (" + message + ")");
 }
 
 class WaveStep {
@@ -150,7 +152,7 @@ class WaveStep {
 
   std::string WhyFailed(const Follower& follower, FailureCause cause) const {
     if (const auto& failure = follower.installation.failure; failure && cause == FailureCause::kInstallFailed)
-      return DescribeInstallFailure(*failure, in_.language);
+      return DescribeInstallFailure(*failure, follower.installation.message, in_.language);
     if (cause == FailureCause::kPodsFailed)
       return Say(in_.language, "its pods keep failing ({})", "ses pods échouent sans cesse ({})", follower.pod_failure);
     if (cause == FailureCause::kRolloutFailed)
@@ -211,7 +213,7 @@ class WaveStep {
 
   void Count(const Follower& follower) {
     ++wave_.total;
-    if (follower.ReadyWith(release_) && follower.installation.done()) {
+    if (follower.InstalledWith(release_)) {
       if (follower.lacks_chart && !wave_.soak_started) without_chart_ = true;
       ++wave_.updated;
       return;
@@ -227,9 +229,11 @@ class WaveStep {
     }
     if (wave_.soak_started || wave_.state == WaveState::kDone) return leave_out(ReasonOf(follower, release_));
     const bool assigned = follower.given == release_ || follower.runs == release_;
-    // A suspect gets the time to fail first.
+    if (!assigned && follower.installation.risks_claims) return leave_out(ReasonOf(follower, release_));
+    // A suspect gets the time to fail first, and so does an installer that is at work or in trouble.
+    const bool is_suspect = ChangedByRelease(follower) && (IsSuspect(follower, wave_) || follower.crashing);
     const bool may_fail =
-        ChangedByRelease(follower) && (IsSuspect(follower, wave_) || follower.crashing) &&
+        (is_suspect || follower.installation.running() || follower.installation.failure) &&
         !deadlines_.Passed(std::max(follower.given_since, follower.progressed) + 2 * rule_.fail_after);
     if (assigned && !may_fail && IsOverdue(follower, rule_, deadlines_)) return leave_out(ReasonOf(follower, release_));
     if (assigned && IsSlowWithinBudget(follower)) return leave_out("Slow");
@@ -250,7 +254,8 @@ class WaveStep {
   }
 
   void Name(const Follower& follower, Standing standing, std::string reason) {
-    wave_.workloads[follower.key.ToString()] = {standing, std::move(reason), follower.runs};
+    wave_.workloads[follower.key.ToString()] = {standing, std::move(reason), follower.runs,
+                                                follower.installation.message};
   }
 
   void Advance() {
@@ -458,8 +463,9 @@ bool IsOverdue(const Follower& follower, const WaveRule& rule, Deadlines& deadli
 
 std::string ReasonOf(const Follower& follower, const std::string& release) {
   if (follower.installation.running() && follower.given == release && follower.ready) return "Installing";
+  if (!follower.installation.done() && follower.given == release && follower.ready) return "WaitsForOwner";
   if (follower.runs != release && follower.obstacle != Obstacle::kReverted) {
-    if (follower.given != release) return "Queued";
+    if (follower.given != release) return follower.installation.risks_claims ? "WouldDeleteData" : "Queued";
     return follower.owner_writes ? "WaitsForOwner" : "ImageNotApplied";
   }
   if (follower.moving) return "NodeLost";

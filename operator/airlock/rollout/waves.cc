@@ -60,6 +60,7 @@ class Round {
       if (one.now.state != one.release->before.state || !one.now.since) one.now.since = deadlines_.second();
     holds_ = guard.FindHolds();  // a wave may have broken since
     Assign();
+    PlanRetries();
     for (PlannedRelease& one : releases_) ReportProblem(one, guard.FindProblem(one, holds_));
     for (PlannedRelease& one : releases_) {
       BoundLists(one.now.waves);
@@ -201,6 +202,11 @@ class Round {
     add(Standing::kBlocking, Say(language_, "waiting for ", "attend "));
     add(Standing::kFailed, Say(language_, "failed within maxFailures: ", "en échec dans la limite de maxFailures : "));
     add(Standing::kLeftOut, Say(language_, "skipped: ", "ignorées : "));
+    // One installer's words; the list of workloads has the others.
+    for (const WaveProgress& wave : progress.waves)
+      for (const auto& [name, entry] : wave.workloads)
+        if (!entry.message.empty() && entry.reason != "Installing")
+          return message + Say(language_, "; ", " ; ") + entry.message;
     return message;
   }
 
@@ -227,12 +233,15 @@ class Round {
   // The channel's newest good release keeps saying who does not run it.
   void UpdateLeftOut(PlannedRelease& one) {
     RenameWorkloads(one, [&](const Follower& follower, bool was_named) -> std::optional<NamedWorkload> {
-      if (follower.ReadyWith(one.name())) return std::nullopt;
+      if (follower.InstalledWith(one.name())) return std::nullopt;
+      if (follower.installation.risks_claims && follower.runs != one.name())
+        return NamedWorkload{Standing::kLeftOut, "WouldDeleteData", follower.runs, follower.installation.message};
       const bool behind = follower.given == one.name() && follower.runs != one.name();
       if (!was_named && !(behind && (follower.obstacle == Obstacle::kReverted ||
                                      IsOverdue(follower, waves_[follower.wave], deadlines_))))
         return std::nullopt;
-      return NamedWorkload{Standing::kLeftOut, ReasonOf(follower, one.name()), follower.runs};
+      return NamedWorkload{Standing::kLeftOut, ReasonOf(follower, one.name()), follower.runs,
+                           follower.installation.message};
     });
     one.now.message = WithWorkloads("", one.now);
   }
@@ -276,7 +285,7 @@ class Round {
                              ToString(hold->reason), follower.runs};
       if (!has_it(follower) && !keeps_pod(follower) && (!was_named || follower.updated)) return std::nullopt;
       return NamedWorkload{blocks(follower) || keeps_pod(follower) ? Standing::kBlocking : Standing::kLeftOut,
-                           reason_of(follower), follower.runs};
+                           reason_of(follower), follower.runs, follower.installation.message};
     });
     const PlannedRelease* target = RollbackTarget(one);
     const bool is_writing = target != nullptr && std::ranges::any_of(followers_, blocks);
@@ -369,6 +378,24 @@ class Round {
       if (!follower.ready && (follower.has_template || proven_ != nullptr) && follower.runs != current_->name() &&
           plan_.give.at(follower.key) == current_->name())
         current_->now.waves[follower.wave].excused.push_back(follower.key.ToString());
+  }
+
+  // Flux gives up on a HelmRelease until its chart or values change. Neither a new attempt nor late pods change them.
+  void PlanRetries() {
+    for (const Follower& follower : followers_) {
+      const Installation& installation = follower.installation;
+      const auto one = std::ranges::find(releases_, plan_.give.at(follower.key), &PlannedRelease::name);
+      if (!installation.failed_helm_release || !installation.failure || one == releases_.end() ||
+          installation.failure->release != one->name() || one->FailedIn(follower))
+        continue;
+      const WaveProgress* wave = one->StartedWave(waves_[follower.wave].name);
+      const bool advances = &*one == current_ && follower.wave < open_waves_ && wave != nullptr;
+      const std::string occasion = fmt::format("{}/{}", one->name(), one->release->attempt);
+      if (advances && installation.failure->began < wave->started.value_or(WallTime{}))
+        plan_.retries[*installation.failed_helm_release] = occasion;
+      else if (installation.outlasted_timeout && (advances || one->now.state == State::kRolledOut))
+        plan_.retries[*installation.failed_helm_release] = occasion + "/timeout";
+    }
   }
 
   const std::vector<WaveRule>& waves_;

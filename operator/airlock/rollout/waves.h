@@ -54,24 +54,33 @@ enum class Obstacle {
 
 // Helm did not finish installing a release.
 struct InstallFailure {
-  enum class Cause : std::uint8_t { kHelm, kJob, kIncomplete };
+  enum class Cause : std::uint8_t { kHelm, kJob, kIncomplete, kTimeout };
 
   std::string release;
   Cause cause = Cause::kHelm;
   std::string object{};              // the Job, or the workload that was not upgraded
   WallTime began = WallTime::max();  // a failure from before the wave started belongs to an earlier attempt
   WallTime counts_from{};
+  WallTime installed_before{};  // if that was in this wave, the failure comes from the tenant's own change
 };
 
 // What the installer of a workload's Helm release does with the release that the workload was assigned.
 struct Installation {
   enum class Phase : std::uint8_t {
     kDone,     // or there is no installer
+    kPending,  // the installer has not begun, or has failed
     kRunning,  // Helm, or one of the chart's Jobs, is at work
   };
 
   Phase phase = Phase::kDone;
-  std::optional<InstallFailure> failure{};  // on one workload of each Helm release
+  std::string message{};  // the installer's own, unless it is done
+  // On one workload of each Helm release.
+  std::optional<InstallFailure> failure{};
+  std::optional<kube::ObjectKey> failed_helm_release{};  // the HelmRelease that reports a failure
+  bool outlasted_timeout = false;                        // Flux has given up waiting, and all is ready now
+  std::string attempted{};  // the release of the installer's last attempt, if that is known
+  // Flux would uninstall the chart, with its claims, if an upgrade failed. So the namespace gets none.
+  bool risks_claims = false;
 
   bool done() const { return phase == Phase::kDone; }
   bool running() const { return phase == Phase::kRunning; }
@@ -127,6 +136,7 @@ struct Follower {
   std::optional<DeletableData> data{};  // on one workload of each Helm release
 
   bool ReadyWith(const std::string& release) const { return runs == release && ready && updated; }
+  bool InstalledWith(const std::string& release) const { return ReadyWith(release) && installation.done(); }
 };
 
 // How long a workload is watched after its release changed. It covers the longest time that a failure takes to count.
@@ -152,6 +162,7 @@ inline constexpr std::size_t kMaxNamedWorkloads = 1000;
 struct NamedWorkload {
   Standing standing = Standing::kBlocking;
   std::string reason, runs;
+  std::string message{};  // its installer's
   bool operator==(const NamedWorkload&) const = default;
 };
 
@@ -214,8 +225,9 @@ struct ChannelPlan {
   std::vector<std::string> due;              // by wave: what a new workload gets; "" for nothing
   std::set<kube::ObjectKey> held;            // workloads that keep a release instead of rolling back
   std::vector<MetricQuery> queries;
-  std::string rollback_target;            // the release to roll back to during a rollout; "" for none
-  std::optional<Duration> requeue_after;  // when time alone changes the plan
+  std::map<kube::ObjectKey, std::string> retries;  // HelmReleases that Flux is to try again, each with the occasion
+  std::string rollback_target;                     // the release to roll back to during a rollout; "" for none
+  std::optional<Duration> requeue_after;           // when time alone changes the plan
 };
 
 ChannelPlan PlanChannel(const std::vector<WaveRule>& waves, const std::vector<Candidate>& releases,

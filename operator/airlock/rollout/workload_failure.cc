@@ -21,7 +21,8 @@ std::optional<FailureCause> FindPodFailure(const Follower& follower, const WaveR
 bool InstallFailed(const Follower& follower, const std::string& release, const WaveProgress& wave,
                    Deadlines& deadlines) {
   const auto& failure = follower.installation.failure;
-  return failure && failure->release == release && failure->began >= wave.started.value_or(WallTime{}) &&
+  const WallTime started = wave.started.value_or(WallTime{});
+  return failure && failure->release == release && failure->began >= started && failure->installed_before <= started &&
          deadlines.Passed(failure->counts_from);
 }
 

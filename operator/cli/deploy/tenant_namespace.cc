@@ -54,6 +54,7 @@ Result<DueRelease> TenantNamespace::ReadDue(const std::string& airlock, const st
   for (const auto& [key, field] : {std::pair{"version", &due.version},
                                    {"release", &due.release},
                                    {"chart", &due.chart},
+                                   {"chart-version", &due.chart_version},
                                    {"helm-release", &due.helm_release},
                                    {"state", &due.state},
                                    {"failed-version", &due.failed_version}})
@@ -111,6 +112,36 @@ Status TenantNamespace::Label(const HelmWorkload& workload, const std::string& a
   const Json patch = {{"metadata", {{"labels", labels}}}};
   return Done(api_.Patch(*workload.resource, {name_, workload.name}, kube::PatchType::kMerge, patch.dump(), false, {},
                          {}, kPluginManagerQuery));
+}
+
+Result<std::vector<std::string>> TenantNamespace::RetainClaims(const std::string& helm_release) {
+  std::vector<std::string> names;
+  std::vector<std::pair<const kube::Resource*, kube::Meta>> unmarked;
+  for (const kube::Resource* resource : {&api::kClaims, &api::kStatefulSets}) {
+    const auto add = [&](kube::View object) {
+      const auto data = api::DecodeHelmData(object);
+      const bool is_claim = resource == &api::kClaims;
+      if (!data || data->release.name != helm_release || (!is_claim && !api::DeletesClaims(object["spec"]))) return;
+      if (is_claim) names.push_back(data->meta.key.name);
+      if (!data->has_policy) unmarked.emplace_back(resource, data->meta);
+    };
+    kube::ListCall call;
+    call.ns = name_;
+    if (auto listed = kube::ForEachListed(api_, *resource, call, add, {}); !listed)
+      return Fail(std::move(listed).error());
+  }
+  for (const auto& [resource, meta] : unmarked)
+    if (auto reply = api_.Patch(*resource, meta.key, kube::PatchType::kMerge, api::KeepPatch(meta), false, {}, {},
+                                kPluginManagerQuery);
+        !reply)
+      return Fail(std::move(reply).error());
+  return names;
+}
+
+Status TenantNamespace::ForgetRevision(const std::string& helm_release, int revision) {
+  constexpr kube::Resource kHelmSecrets{"", "v1", "secrets", "Secret", true};
+  return Done(
+      api_.Delete(kHelmSecrets, {name_, fmt::format("sh.helm.release.v1.{}.v{}", helm_release, revision)}, "", {}));
 }
 
 Status TenantNamespace::Report(const std::string& helm_release, const api::HelmInstall* install) {

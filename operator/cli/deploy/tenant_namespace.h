@@ -1,11 +1,11 @@
-// What `release deploy` reads and writes in a tenant's namespace. Blocks; the plugin's main thread calls it.
+// What `release deploy` reads and writes in a tenant's namespace. Blocks; one thread at a time.
 #pragma once
 
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "operator/api/helm.h"
+#include "operator/api/helm_release.h"
 #include "src/base/result.h"
 #include "src/kube/api.h"
 
@@ -14,7 +14,7 @@ namespace rempart::cli {
 // One channel's entries of the ConfigMap rempart-images. Tenants can edit them, so they are text from outside.
 struct DueRelease {
   std::string airlock, version;  // "" until the namespace has a release
-  std::string release, chart, helm_release, values, image_values, state, failed_version;
+  std::string release, chart, chart_version, helm_release, values, image_values, state, failed_version;
   int attempt = 0;
   std::vector<std::string> images;
   std::vector<std::string> other_channels;  // "AIRLOCK.CHANNEL"
@@ -42,6 +42,10 @@ class TenantNamespace {
   bool DeniesRelease(const std::vector<std::string>& images);
   Result<std::vector<HelmWorkload>> ListHelmWorkloads();
   Status Label(const HelmWorkload& workload, const std::string& airlock, const std::string& channel);
+  // Makes Helm keep the claims of a Helm release, as the operator does once it follows a channel. Returns their names.
+  Result<std::vector<std::string>> RetainClaims(const std::string& helm_release);
+  // Deletes Helm's record of one revision, and none of its objects.
+  Status ForgetRevision(const std::string& helm_release, int revision);
   // Tells the wave of an attempt. Null removes the report.
   Status Report(const std::string& helm_release, const api::HelmInstall* install);
 

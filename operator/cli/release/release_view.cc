@@ -74,6 +74,8 @@ std::string DescribeWave(const Json& wave, std::size_t most_workloads) {
     text +=
         fmt::format("    {} {}: {}{}\n", TextAtPointer(workloads[i], "/state"), TextAtPointer(workloads[i], "/name"),
                     TextAtPointer(workloads[i], "/reason"), runs.empty() ? "" : ", its template has " + runs);
+    if (const std::string message = TextAtPointer(workloads[i], "/message"); !message.empty())
+      text += "      " + message + "\n";
   }
   if (const std::size_t more = workloads.size() - shown + MemberInt(wave, "unnamed"); more > 0)
     text += fmt::format("    and {} more\n", more);

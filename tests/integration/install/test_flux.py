@@ -159,7 +159,7 @@ def test_kustomization_follows_a_channel_as_documented(cluster: Cluster, git: Gi
     supplier.approve("2.0.0")
     application.commit(yaml_block("airlock-chart-review.md", "OCIRepository").replace("acme", "staging"))
     sync_when_due("staging", "2.0.0")
-    source, installed = (api.get(kind, "shop", "staging")["spec"] for kind in ("OCIRepository", "HelmRelease"))
+    source, installed = (api.items(kind, "staging")[0]["spec"] for kind in ("OCIRepository", "HelmRelease"))
     assert (source["url"], source["ref"]["digest"]) == (f"oci://{supplier.host}/acme/shop", chart)
     assert "{repository}:{tag}".format_map(installed["values"]["image"]) == supplier.image("2.0.0")
     assert installed["values"]["replicaCount"] == 2

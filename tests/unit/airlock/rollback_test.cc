@@ -277,7 +277,8 @@ TEST_F(OneWave, NewDataHoldsItsOwnNamespaceUntilItIsKept) {
   Add("b", "web").data = {"persistentvolumeclaim/old", now - 1s};
   Plan();
   releases[1].aborted = releases[1].forces_rollback = true;
-  EXPECT_THAT(Plan().rollback_problem.message, HasSubstr("kubectl annotate -n a persistentvolumeclaim/uploads"));
+  EXPECT_THAT(Plan().rollback_problem.message,
+              HasSubstr("kubectl annotate --overwrite -n a persistentvolumeclaim/uploads"));
   EXPECT_EQ(plan.give.at({"a", "db"}), "2.0.0");
   EXPECT_EQ(plan.give.at({"b", "web"}), "1.0.0");
   followers.front().data = DeletableData();

@@ -13,7 +13,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-std::string DigestOfVersion(const std::string& version) { return "sha256:" + crypto::Sha256Hex(version); }
 kube::ObjectKey FollowerKey(const kube::ObjectKey& app) { return {app.ns, "deployment/" + app.name}; }
 bool HasTemplate(const SimulatedApp& app, const SimulatedApp::Pod& pod) {
   return pod.version == app.version && pod.config == app.config;
@@ -21,7 +20,9 @@ bool HasTemplate(const SimulatedApp& app, const SimulatedApp::Pod& pod) {
 
 }  // namespace
 
-SimulatedCluster::SimulatedCluster() {
+std::string DigestOfVersion(const std::string& version) { return "sha256:" + crypto::Sha256Hex(version); }
+
+SimulatedCluster::SimulatedCluster(bool with_charts) : with_charts_(with_charts) {
   airlock.meta.key.name = "vendor";
   airlock.region = "france";
   airlock.waves = {{.name = "canary",
@@ -30,6 +31,10 @@ SimulatedCluster::SimulatedCluster() {
                    {.name = "production", .soak = 2h}};
   ForgetDeletedFollowers(caches_, memory_);
   RecordEndedPods(caches_, memory_);
+  for (auto* store : {&memory_.helm.claims, &memory_.helm.definitions}) {
+    store->Init();
+    store->InitDone(1);
+  }
   caches_.nodes.Put({.meta = {.key = {"", "node"}}});
   Store(Release("1.0.0"), {.state = State::kRolledOut, .attempt = 1});
   RestartOperator();
@@ -42,7 +47,9 @@ SimulatedApp& SimulatedCluster::Add(const std::string& ns, const std::string& na
 }
 
 Candidate& SimulatedCluster::Release(const std::string& version) {
-  return releases_.try_emplace(version, Candidate{.name = version, .version = version, .admitted = true}).first->second;
+  return releases_
+      .try_emplace(version, Candidate{.name = version, .version = version, .admitted = true, .has_chart = with_charts_})
+      .first->second;
 }
 
 std::string SimulatedCluster::Entry(const std::string& version, const std::string& ns) const {
@@ -142,6 +149,8 @@ void SimulatedCluster::PublishApp(const SimulatedApp& app, const SimulatedApp& b
   child.containers = {{"app", "registry.example/acme/web@" + child.image_digests.get()[0], "containers/0"}};
   child.template_hash = std::hash<std::string>()(app.version) + app.config;
   if (app.follows) child.subscription = std::make_shared<api::Subscription>("web", "", app.owner_writes, app.of_helm);
+  if (!app.chart.empty())
+    child.helm = std::make_shared<api::HelmMarks>(api::HelmMarks{.release = "web", .chart_label = "shop-" + app.chart});
   for (const auto& pod : before.pods) caches_.pods.Remove({app.key.ns, pod.name}, 0);
   for (const auto& one : app.pods) {
     ++child.replicas;
@@ -175,6 +184,7 @@ void SimulatedCluster::Store(Candidate& candidate, const Progress& progress) {
         {"aborted", candidate.aborted},
         {"rollback", {{"except", candidate.forward}}},
         {"attempt", candidate.attempt}}}};
+  if (with_charts_) object["spec"]["chart"]["ref"] = "acme/shop@" + DigestOfChart(candidate.version);
   const auto decode = [&] { return *api::DecodeRelease(*kube::ParseOnThread(object.dump())); };
   const auto before = memory_.stores.releases.Get({"", candidate.name});
   const ReleaseFacts facts{.release = std::make_shared<api::Release>(decode()),
@@ -192,8 +202,7 @@ void SimulatedCluster::Reconcile() {
   std::vector<Candidate> candidates;
   candidates.reserve(releases_.size());
   for (const auto& [version, candidate] : releases_) candidates.push_back(candidate);
-  const ChannelPlan plan =
-      PlanChannel(MakeWaveRules(airlock, now), candidates, followers_->Of(airlock, now)["web"], now);
+  plan = PlanChannel(MakeWaveRules(airlock, now), candidates, followers_->Of(airlock, now)["web"], now);
   for (auto& [version, candidate] : releases_)
     if (plan.releases.at(version) != candidate.before) Store(candidate, plan.releases.at(version));
   admission = planner_->Of("france");

@@ -15,6 +15,9 @@
 
 namespace rempart::airlock::test {
 
+std::string DigestOfVersion(const std::string& version);  // of its image
+inline std::string DigestOfChart(const std::string& version) { return DigestOfVersion("chart " + version); }
+
 // A Deployment that follows the channel web.
 struct SimulatedApp {
   kube::ObjectKey key;
@@ -27,6 +30,7 @@ struct SimulatedApp {
   bool follows = true, of_helm = false, owner_writes = false;
   Duration startup = std::chrono::seconds(30);
   std::string annotation{};
+  std::string chart{};  // the version of the chart from which the Helm release `web` installed it; "" for none
 
   struct Pod {
     std::string name, version;
@@ -45,7 +49,7 @@ struct SimulatedApp {
 class SimulatedCluster {
  public:
   // Waves canary (namespaces whose names begin so; soak 1h) and production (soak 2h). 1.0.0 has rolled out.
-  SimulatedCluster();
+  explicit SimulatedCluster(bool with_charts = false);
 
   SimulatedApp& Add(const std::string& ns, const std::string& name = "web", const std::string& version = "1.0.0");
   SimulatedApp& App(const std::string& ns, const std::string& name = "web") { return apps.at({ns, name}); }
@@ -61,7 +65,10 @@ class SimulatedCluster {
   void Run(
       Duration time, const std::function<void()>& tenants = [] {});
 
+  Memory& memory() { return memory_; }
+
   api::Airlock airlock;
+  ChannelPlan plan;  // the last
   std::map<kube::ObjectKey, SimulatedApp> apps;
   std::set<std::string> bad;                                    // versions whose pods never get ready
   std::vector<std::pair<kube::ObjectKey, std::string>> writes;  // of images, by the operator
@@ -82,6 +89,7 @@ class SimulatedCluster {
   std::map<std::string, Candidate> releases_;  // named after their versions
   std::map<kube::ObjectKey, SimulatedApp> published_;
   int serial_ = 0;
+  bool with_charts_;
 };
 
 }  // namespace rempart::airlock::test

@@ -9,7 +9,6 @@
 #include "operator/airlock/due_images.h"
 #include "operator/airlock/reception/selection.h"
 #include "operator/airlock/release/membership.h"
-#include "operator/api/helm.h"
 #include "src/oci/helm_chart.h"
 #include "tests/unit/airlock/fake_registry.h"
 
@@ -86,24 +85,6 @@ TEST(ReadHelmChart, AcceptsAnIndexWithExactlyOneChart) {
   EXPECT_THAT(read({image}), HasSubstr("is not a Helm chart"));
   EXPECT_THAT(read({chart, manifest(kHelmConfig, oci::kChartLayerType, "second")}), HasSubstr("several charts"));
   EXPECT_THAT(read({chart, manifest("text/plain", "application/tar+gzip", "hidden")}), HasSubstr("several charts"));
-}
-
-TEST(DecodeFluxRelease, AFailureCountsOnlyUntilTheChartHasBeenDeployed) {
-  const auto phase = [](const std::vector<std::pair<const char*, const char*>>& history, const char* target = "") {
-    Json object = {{"metadata", {{"name", "shop"}, {"namespace", "acme"}, {"uid", "1"}, {"resourceVersion", "1"}}},
-                   {"spec", {{"targetNamespace", target}}},
-                   {"status", {{"lastAttemptedRevisionDigest", "new"}}}};
-    for (const auto& [digest, status] : history)
-      object["status"]["history"].push_back({{"ociDigest", digest}, {"status", status}});
-    const auto release = api::DecodeFluxRelease(*kube::ParseOnThread(object.dump()));
-    return release ? std::optional(release->install.phase) : std::nullopt;
-  };
-  using enum api::HelmInstall::Phase;
-  EXPECT_EQ(phase({{"new", "failed"}, {"old", "deployed"}}), kFailed);
-  EXPECT_EQ(phase({{"old", "deployed"}, {"new", "failed"}, {"old", "superseded"}}), kFailed) << "Flux rolled back";
-  EXPECT_EQ(phase({{"new", "failed"}, {"new", "deployed"}}), kDeployed);
-  EXPECT_EQ(phase({{"old", "deployed"}}), std::nullopt) << "Helm changed nothing";
-  EXPECT_EQ(phase({{"new", "failed"}}, "other"), std::nullopt) << "it must not speak for another tenant";
 }
 
 }  // namespace

@@ -1,0 +1,102 @@
+#include "operator/airlock/flux_installer.h"
+
+#include <algorithm>
+
+#include "operator/airlock/due_images.h"
+#include "operator/airlock/rollout/version.h"
+#include "src/base/json.h"
+
+namespace rempart::airlock {
+namespace {
+
+using FluxPhase = api::FluxStatus::Phase;
+
+bool HasImage(const api::FluxRelease& flux, const api::ReleaseImage& image) {
+  return std::ranges::binary_search(flux.digests, image.digest);
+}
+
+// Whether spec.values is the channel's values for another release. Values from a ConfigMap are not visible here.
+bool HasValuesOfAnother(const FluxInstaller::Observation& observed) {
+  const api::FluxRelease& flux = observed.flux;
+  const api::Release& given = observed.given;
+  const bool has_all_images =
+      std::ranges::all_of(given.images, [&](const auto& image) { return HasImage(flux, image); });
+  for (const std::string& digest : flux.digests) {
+    const bool is_own = std::ranges::count(given.images, digest, &api::ReleaseImage::digest) > 0;
+    for (const api::ReleasePtr& other : observed.stores.ReleasedWith(digest)) {
+      if (other->channel != given.channel || other->meta.key == given.meta.key) continue;
+      if (!is_own && !has_all_images) return true;
+      // Only the channel's values tell two such releases apart.
+      if (is_own && HasAttemptedChart(flux, *other) && InstallKey(*other) != InstallKey(given) &&
+          DigestOf(ChartValuesJson(*other, observed.airlock)) == flux.values_digest)
+        return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+bool HasAttemptedChart(const api::FluxRelease& flux, const api::Release& release) {
+  const api::FluxStatus& status = flux.status;
+  if (!release.chart || status.chart_version.empty()) return false;
+  return status.chart_digest.empty() ? CompareVersions(status.chart_version, release.chart->chart_version) == 0
+                                     : status.chart_digest == release.chart->digest;
+}
+
+void FluxInstaller::TrackAssignment(const Observation& observed) {
+  const bool is_blocked = observed.flux.status.phase == FluxPhase::kBlocked;
+  if (release_ != observed.given.meta.key.name) {
+    // The last plan assigned it.
+    if (!release_.empty()) assigned_ = std::chrono::floor<std::chrono::seconds>(last_observed_);
+    was_blocked_ = release_.empty() ? is_blocked : is_blocked_;
+    was_installed_ = false;
+    release_ = observed.given.meta.key.name;
+  }
+  is_blocked_ = is_blocked;
+  last_observed_ = observed.now;
+}
+
+std::optional<InstallFailure> FluxInstaller::FindFailure(const Observation& observed, bool is_attempt) const {
+  const api::FluxStatus& status = observed.flux.status;
+  // Once the release is installed, a failure comes from the tenant's own change.
+  if (was_installed_) return std::nullopt;
+  InstallFailure failure{.release = release_, .began = status.since};
+  if (status.phase == FluxPhase::kBlocked && !was_blocked_) {
+    // Each update is blocked for a moment, until Flux has pulled the chart.
+    failure.counts_from = std::max(status.since, assigned_.value_or(status.since)) + observed.fail_after;
+    return failure;
+  }
+  // With values from a ConfigMap, only the time tells this release's attempt from that of the one before.
+  if (status.phase != FluxPhase::kFailed || !is_attempt || status.since < assigned_.value_or(WallTime{}))
+    return std::nullopt;
+  if (!assigned_) failure.installed_before = status.installed_before;
+  if (status.timed_out) failure.cause = InstallFailure::Cause::kTimeout;
+  return failure;
+}
+
+Installation FluxInstaller::Observe(const Observation& observed) {
+  const api::FluxRelease& flux = observed.flux;
+  const api::FluxStatus& status = flux.status;
+  TrackAssignment(observed);
+  const bool is_attempt =
+      (!observed.given.chart || HasAttemptedChart(flux, observed.given)) && !HasValuesOfAnother(observed);
+  Installation installation{.phase = Installation::Phase::kPending, .failure = FindFailure(observed, is_attempt)};
+  if (is_attempt && status.phase == FluxPhase::kReady) {
+    // With values from a ConfigMap, this may still be about the release before.
+    const bool has_images = std::ranges::any_of(observed.given.images,
+                                                [&](const api::ReleaseImage& image) { return HasImage(flux, image); });
+    was_installed_ = was_installed_ || has_images || status.since >= assigned_.value_or(WallTime::max());
+    return {};
+  }
+  const bool timed_out = installation.failure && installation.failure->cause == InstallFailure::Cause::kTimeout;
+  if (is_attempt && (status.phase == FluxPhase::kRunning || timed_out))
+    installation.phase = Installation::Phase::kRunning;
+  if (installation.failure && status.phase == FluxPhase::kFailed) installation.failed_helm_release = flux.meta.key;
+  const bool is_behind = status.phase == FluxPhase::kReady || status.message.empty();
+  installation.message = "HelmRelease " + flux.meta.key.ToString() +
+                         (is_behind ? " has not installed " + release_ : ": " + status.message);
+  return installation;
+}
+
+}  // namespace rempart::airlock

@@ -93,24 +93,29 @@ std::vector<std::string> FindImmutableChanges(const ChartObjectKey& key, const J
   return fields;
 }
 
-// Whether deleting the object can delete data that users have stored.
-bool IsDeletableData(const ChartObjectKey& key, const Json& object) {
-  if (ValueAt(object, {"metadata", "annotations", api::kHelmKeepAnnotation}) == "keep") return false;
-  if (key.kind == "StatefulSet")
-    return ValueAt(object, {"spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted"}) == "Delete" &&
-           !ArrayAt(object, {"spec", "volumeClaimTemplates"}).empty();
-  return key.kind == "PersistentVolumeClaim" || key.kind == "CustomResourceDefinition" ||
-         key.kind == "PersistentVolume" || key.kind == "Namespace";
+bool HasClaims(const ChartObjectKey& key, const Json& object) {
+  return key.kind == "PersistentVolumeClaim" ||
+         (key.kind == "StatefulSet" && !ArrayAt(object, {"spec", "volumeClaimTemplates"}).empty());
 }
 
-// Helm also deletes an object that has become a hook, or has moved to crds/.
-std::vector<ChartObjectKey> FindDeletedData(const RenderedChart& from, const RenderedChart& to) {
-  std::vector<ChartObjectKey> deleted;
+// Whether Helm deletes data with the object. The operator retains claims.
+bool IsDeletableData(const ChartObjectKey& key, const Json& object) {
+  const Json& policy = ValueAt(object, {"metadata", "annotations", api::kHelmKeepAnnotation});
+  if (policy == "keep") return false;
+  if (key.kind == "StatefulSet" &&
+      ValueAt(object, {"spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted"}) != "Delete")
+    return false;
+  if (HasClaims(key, object)) return !policy.is_null();
+  return key.kind == "CustomResourceDefinition" || key.kind == "PersistentVolume" || key.kind == "Namespace";
+}
+
+// Helm also drops an object that has become a hook, or has moved to crds/.
+std::vector<std::pair<ChartObjectKey, const Json*>> FindDropped(const RenderedChart& from, const RenderedChart& to) {
+  std::vector<std::pair<ChartObjectKey, const Json*>> dropped;
   for (const auto& [key, forms] : from.objects)
-    if (const Json* form = ManagedForm(from, key);
-        form != nullptr && IsDeletableData(key, *form) && ManagedForm(to, key) == nullptr)
-      deleted.push_back(key);
-  return deleted;
+    if (const Json* form = ManagedForm(from, key); form != nullptr && ManagedForm(to, key) == nullptr)
+      dropped.emplace_back(key, form);
+  return dropped;
 }
 
 bool IsUpgradeHook(const ChartObjectKey& key, const Json& object) {
@@ -142,17 +147,22 @@ ChartFindings FindUpgradeObstacles(const RenderedChart& before, const RenderedCh
 ChartFindings FindDeletedByRollback(const RenderedChart& before, const RenderedChart& after) {
   ChartFindings findings;
   if (before.objects.empty()) return findings;
-  for (const ChartObjectKey& key : FindDeletedData(after, before))
-    findings.push_back(
-        {"", fmt::format("{} is new, so Helm would delete it with {}", key.Name(),
-                         key.kind == "CustomResourceDefinition" ? "its objects in all namespaces" : "its data")});
+  for (const auto& [key, form] : FindDropped(after, before))
+    if (IsDeletableData(key, *form))
+      findings.push_back(
+          {"", fmt::format("{} is new, so Helm would delete it with {}", key.Name(),
+                           key.kind == "CustomResourceDefinition" ? "its objects in all namespaces" : "its data")});
   return findings;
 }
 
 ChartFindings FindIrreversible(const RenderedChart& before, const RenderedChart& after) {
   ChartFindings findings;
-  for (const ChartObjectKey& key : FindDeletedData(before, after))
-    findings.push_back({"", key.Name() + " is removed, which can delete its data"});
+  for (const auto& [key, form] : FindDropped(before, after)) {
+    if (IsDeletableData(key, *form))
+      findings.push_back({key.Name(), key.Name() + " is removed, which can delete its data"});
+    else if (HasClaims(key, *form))
+      findings.push_back({key.Name(), "removed or renamed. Its data is kept, but the application no longer mounts it"});
+  }
   for (const auto& [key, forms] : after.objects) {
     const auto hook =
         std::ranges::find_if(forms, [](const Json& one) { return !HookOf(one).empty() && !IsTestHook(one); });

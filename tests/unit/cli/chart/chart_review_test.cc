@@ -127,15 +127,27 @@ TEST(ChartReview, ShowsWhatARollbackDeletesUnlessHelmKeepsIt) {
     return Review(base, base + Manifest("v1", kind, fmt::format("name: data, annotations: {{{}}}", annotations), rest))
         .Describe(true);
   };
-  EXPECT_THAT(with("PersistentVolumeClaim", ""),
+  constexpr const char* kOptOut = "helm.sh/resource-policy: delete";
+  constexpr const char* kDeletesClaims =
+      "spec: {volumeClaimTemplates: [{}], persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}}";
+  EXPECT_THAT(with("PersistentVolumeClaim", kOptOut),
               HasSubstr("Deleted by a rollback: 1\n    PersistentVolumeClaim/data is new"));
   EXPECT_THAT(with("CustomResourceDefinition", ""), HasSubstr("with its objects in all namespaces"));
-  EXPECT_THAT(with("StatefulSet", "",
-                   "spec: {volumeClaimTemplates: [{}], persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}}"),
-              HasSubstr("Deleted by a rollback"));
-  for (const std::string& safe : {with("PersistentVolumeClaim", "helm.sh/resource-policy: keep"), with("ConfigMap", ""),
-                                  with("StatefulSet", "", "spec: {volumeClaimTemplates: [{}]}")})
+  EXPECT_THAT(with("StatefulSet", kOptOut, kDeletesClaims), HasSubstr("Deleted by a rollback"));
+  for (const std::string& safe :
+       {with("PersistentVolumeClaim", ""), with("CustomResourceDefinition", "helm.sh/resource-policy: keep"),
+        with("ConfigMap", ""), with("StatefulSet", "", kDeletesClaims),
+        with("StatefulSet", kOptOut, "spec: {volumeClaimTemplates: [{}]}")})
     EXPECT_THAT(safe, Not(HasSubstr("Deleted by a rollback")));
+}
+
+TEST(ChartReview, AClaimThatIsDroppedOrRenamedMustBeAccepted) {
+  const auto renamed = [](const char* kind, const char* rest = "") {
+    return Review(Manifest("v1", kind, "name: old", rest), Manifest("v1", kind, "name: new", rest)).NamesToAccept();
+  };
+  EXPECT_EQ(renamed("PersistentVolumeClaim"), std::set<std::string>{"PersistentVolumeClaim/old"});
+  EXPECT_EQ(renamed("StatefulSet", "spec: {volumeClaimTemplates: [{}]}"), std::set<std::string>{"StatefulSet/old"});
+  EXPECT_TRUE(renamed("StatefulSet").empty());
 }
 
 TEST(ChartReview, WarnsOfImmutableFieldsButNotOfTheirDefaults) {

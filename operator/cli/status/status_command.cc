@@ -55,8 +55,9 @@ RegionVerdicts EvaluateRegions(const std::vector<Json>& regions, const checks::S
 std::string SummarizeRegions(const std::vector<RegionStatus>& regions, const RegionVerdicts& verdicts,
                              const StatusDeps& deps) {
   std::string text;
+  const auto rollbacks = regions.empty() ? std::vector<UnfinishedRollback>() : deps.rollbacks();
   for (const RegionStatus& region : regions)
-    text += StatusSummary(region, verdicts.at(region.name), deps.page, deps.now) + "\n";
+    text += StatusSummary(region, verdicts.at(region.name), deps.page, deps.now, rollbacks) + "\n";
   return text;
 }
 

@@ -78,7 +78,8 @@ std::vector<const CheckVerdict*> FindCauses(const checks::Verdicts& verdicts) {
   return causes;
 }
 
-std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page) {
+std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& verdicts,
+                           const std::vector<UnfinishedRollback>& rollbacks, const Page& page) {
   std::string text;
   const auto add = [&](const std::string& what, const std::string& command) {
     text += Wrapped("  ", what, 4, std::max(page.width, kNarrowest)) + "    next: " + command + "\n";
@@ -94,6 +95,8 @@ std::string AttentionLines(const RegionStatus& region, const checks::Verdicts& v
         what += fmt::format(" {} has the label rempart.dev/region={}.", name, label);
     add(what, NextCommand(*cause, region));
   }
+  for (const UnfinishedRollback& one : rollbacks)
+    if (one.region == region.name) add(one.what, one.command);
   constexpr std::size_t kDenialsShown = 5;
   for (const auto& one : region.denied | std::views::take(kDenialsShown))
     add("Pods are denied for " + DescribeDenial(one), "kubectl rempart explain rule " + one.rule);
@@ -130,11 +133,12 @@ std::string ScopeLines(const RegionStatus& region, const checks::Verdicts& verdi
 
 }  // namespace
 
-std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page,
-                          WallTime now) {
+std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page, WallTime now,
+                          const std::vector<UnfinishedRollback>& rollbacks) {
   return SummaryHeading(region, verdicts, page) + PromiseLine("Data residency", "placement", verdicts, page) +
          PromiseLine("Local keys", "local-keys", verdicts, page) +
-         PromiseLine("Staged updates", "staged-updates", verdicts, page) + AttentionLines(region, verdicts, page) +
+         PromiseLine("Staged updates", "staged-updates", verdicts, page) +
+         AttentionLines(region, verdicts, rollbacks, page) +
          (region.there ? "\n" + ScopeLines(region, verdicts, page, now) : "");
 }
 

@@ -7,11 +7,13 @@
 #include "operator/checks/checks.h"
 #include "operator/cli/common/layout.h"
 #include "operator/cli/status/status.h"
+#include "operator/cli/status/unfinished_rollbacks.h"
 
 namespace rempart::cli {
 
 // `verdicts` has every check. The result ends with a newline.
-std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page, WallTime now);
+std::string StatusSummary(const RegionStatus& region, const checks::Verdicts& verdicts, const Page& page, WallTime now,
+                          const std::vector<UnfinishedRollback>& rollbacks = {});
 
 // One line, unless the encryption is broken or half done.
 std::string SecretsSummary(const checks::SecretsEncryption& secrets, const Page& page);

@@ -161,6 +161,7 @@ CommandResult RunStatusCommand(const StatusArguments& arguments, PluginContext& 
     if (!refreshed) return Fail(std::move(refreshed.error()));
     return regions;
   };
+  deps.rollbacks = [&] { return cli::ListUnfinishedRollbacks(cluster.api()); };
   deps.rules = cli::RuleTexts();
   deps.page = context.page();
   Clock& clock = context.clock();

@@ -1,21 +1,21 @@
 #include "operator/cli/deploy/deploy_command.h"
 
 #include <fmt/format.h>
-#include <re2/re2.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <expected>
-#include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
+#include <thread>
 #include <utility>
 
 #include "operator/airlock/rollout/version.h"
 #include "operator/api/airlock.h"
 #include "operator/api/images.h"
 #include "operator/cli/common/flags.h"
-#include "operator/cli/deploy/tenant_namespace.h"
+#include "operator/cli/deploy/deploy_values.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
 #include "src/manifest/yaml.h"
@@ -24,50 +24,38 @@ namespace rempart::cli {
 namespace {
 
 using DeployPhase = api::HelmInstall::Phase;
-using Words = std::vector<std::string>;
+using Words = HelmWords;
 
 constexpr Duration kPollInterval = std::chrono::seconds(1), kTimeToAdmit = std::chrono::seconds(30);
 
-bool HasFlag(const Words& words, std::initializer_list<std::string_view> flags) {
-  return std::ranges::any_of(words, [&](const std::string& word) {
-    return std::ranges::any_of(flags, [&](std::string_view flag) {
-      return word == flag || (word.starts_with(flag) && (flag.size() == 2 || word[flag.size()] == '='));
-    });
-  });
+// While Helm runs, the report changes at this interval. After three without a change, that run is gone.
+constexpr Duration kHeartbeatInterval = std::chrono::seconds(5), kHeartbeatLost = 3 * kHeartbeatInterval;
+
+// Helm must reach the cluster as this command does.
+Words ClusterFlags(const GlobalFlags& flags, const std::string& ns) {
+  Words words{"--namespace=" + ns};
+  for (const auto& [flag, value] : {std::pair{"--kubeconfig=", &flags.kubeconfig},
+                                    {"--kube-context=", &flags.context},
+                                    {"--kube-as-user=", &flags.as_user}})
+    if (!value->empty()) words.push_back(flag + *value);
+  for (const std::string& group : flags.as_groups) words.push_back("--kube-as-group=" + group);
+  return words;
 }
 
-bool GivesValues(const Words& flags) {
-  return HasFlag(flags, {"-f", "--values", "--set", "--set-string", "--set-file", "--set-json", "--set-literal",
-                         "--reuse-values", "--reset-then-reuse-values"});
-}
-
-// Whether `values` sets anything that `known` does not.
-// NOLINTNEXTLINE(misc-no-recursion): the JSON reader bounds the depth
-bool HasOtherValues(const Json& values, const Json& known) {
-  if (!values.is_object() || values.empty()) return !values.is_null() && !values.is_object() && known.is_null();
-  return std::ranges::any_of(values.items(), [&](const auto& one) {
-    return HasOtherValues(one.value(), ValueAt(known, {one.key().c_str()}));
-  });
-}
-
-// Not a values file: the user's --set image.tag=… would override that.
-// NOLINTNEXTLINE(misc-no-recursion): the YAML reader bounds the depth
-void AddSetFlags(const Json& values, const std::string& path, Words& words) {
-  const auto escaped = [](std::string text, const char* special) {
-    re2::RE2::GlobalReplace(&text, special, R"(\\\0)");
-    return text;
-  };
-  if (values.is_string()) words.push_back(fmt::format("--set-string={}={}", path, escaped(values, R"([\\,{])")));
-  if (!values.is_object()) return;
-  for (const auto& [name, value] : values.items())
-    AddSetFlags(value, (path.empty() ? "" : path + ".") + escaped(name, R"([\\,.=\[])"), words);
+std::optional<api::HelmInstall> FindReport(const DueRelease& due, const std::string& name) {
+  const auto found = std::ranges::find(due.installs, name, &api::HelmInstall::name);
+  return found == due.installs.end() ? std::nullopt : std::optional(*found);
 }
 
 // One run of the command. Everything that it refers to must outlive it.
 class Deployer {
  public:
   Deployer(const DeployArguments& arguments, CommandContext& context, const UserHelm& helm, kube::Api& api)
-      : arguments_(arguments), context_(context), helm_(helm), ns_(api, context.Namespace(arguments.ns)) {}
+      : arguments_(arguments),
+        context_(context),
+        helm_(helm),
+        ns_(api, context.Namespace(arguments.ns)),
+        storage_(helm, ClusterFlags(context.flags(), ns_.name())) {}
 
   CommandResult Run() {
     if (auto subscribed = arguments_.dry_run ? Status() : ns_.Subscribe(); !subscribed)
@@ -138,29 +126,6 @@ class Deployer {
                             order(due->version) > 0 ? "is outdated" : "has failed", ns_.name(), due->version)));
   }
 
-  // Helm must reach the cluster as this command does.
-  Words HelmCommand(Words words) const {
-    const GlobalFlags& flags = context_.flags();
-    words.push_back("--namespace=" + ns_.name());
-    for (const auto& [flag, value] : {std::pair{"--kubeconfig=", &flags.kubeconfig},
-                                      {"--kube-context=", &flags.context},
-                                      {"--kube-as-user=", &flags.as_user}})
-      if (!value->empty()) words.push_back(flag + *value);
-    for (const std::string& group : flags.as_groups) words.push_back("--kube-as-group=" + group);
-    return words;
-  }
-
-  // The last revisions of the Helm release, by number: their status. Empty if it is not installed.
-  Result<std::map<int, std::string>> ReadHistory(const std::string& name) const {
-    const auto output = helm_.query(HelmCommand({"history", name, "--max=3", "--output=json"}));
-    std::map<int, std::string> history;
-    if (!output && output.error().message.contains("release: not found")) return history;
-    const auto list = output ? ParseJson(*output) : Fail(output.error());
-    if (!list) return Fail(list.error());
-    for (const Json& one : *list) history[MemberInt(one, "revision")] = MemberText(one, "status");
-    return history;
-  }
-
   // A second name would install a second copy of the application.
   Result<std::string> ChooseName(const DueRelease& due) {
     if (!arguments_.name.empty()) return arguments_.name;
@@ -169,38 +134,66 @@ class Deployer {
     std::set<std::string> names;
     for (const HelmWorkload& one : *workloads)
       if (one.channel == arguments_.channel) names.insert(one.helm_release);
+    const bool any_follows = !names.empty();
+    if (!any_follows) {
+      const std::string repository = due.chart.substr(0, due.chart.find('@'));
+      auto installed = storage_.ReleasesOfChart(repository.substr(repository.rfind('/') + 1));
+      if (!installed) return Fail(installed.error());
+      if (installed->contains(due.helm_release)) return due.helm_release;
+      names = *std::move(installed);
+      for (const HelmWorkload& one : *workloads)
+        if (!one.channel.empty()) names.erase(one.helm_release);
+    }
     if (names.size() > 1)
-      return Fail(Error::Invalid(fmt::format("several Helm releases follow the channel: add --name with one of: {}",
+      return Fail(Error::Invalid(fmt::format("several Helm releases {}: add --name with one of: {}",
+                                             any_follows ? "follow the channel" : "have this chart",
                                              Printable(fmt::format("{}", fmt::join(names, ", ")), 1000))));
     return names.empty() ? due.helm_release : *names.begin();
   }
 
-  // `helm upgrade` drops the values that it is not given again, and so could delete a claim.
-  Status CheckValuesKept(const std::string& name, const DueRelease& due, const api::HelmInstall* last) const {
-    if (GivesValues(arguments_.helm_flags) || HasFlag(arguments_.helm_flags, {"--reset-values"})) return {};
-    bool has_own = last != nullptr && last->has_own_values;
-    if (last == nullptr) {
-      const auto output = helm_.query(HelmCommand({"get", "values", name, "--output=json"}));
-      const auto values = output ? ParseJson(*output) : Fail(output.error());
-      if (!values) return Fail(values.error());
-      has_own =
-          HasOtherValues(*values, manifest::ParseYaml(due.values, manifest::YamlScalars::kKubernetes).value_or(Json()));
-    }
-    if (!has_own) return {};
-    return Fail(
-        Error::Invalid(fmt::format("the Helm release {0} has values of its own, which this upgrade would drop: give "
-                                   "them again with `-- -f FILE`, or "
-                                   "drop them with `-- --reset-values`. `helm get values {0} -n {1}` prints them",
-                                   name, ns_.name())));
+  // Helm refuses to go on while a revision is pending, and nothing ends that of a Helm that was killed.
+  Status ClearPendingRevision(InstalledRelease& installed) {
+    if (installed.history.empty() || !installed.history.front().is_pending()) return {};
+    const HelmRevision pending = installed.history.front();
+    const auto& report = installed.report;
+    const std::string what = fmt::format("revision {} of the Helm release {} is {}", pending.number, installed.name,
+                                         Printable(pending.status, 100));
+    const auto advise = [&] {
+      return Fail(
+          Error::Invalid(fmt::format("{}. If no Helm is at work on it, run this, and try again: kubectl delete secret "
+                                     "-n {} sh.helm.release.v1.{}.v{}",
+                                     what, ns_.name(), installed.name, pending.number)));
+    };
+    if (!report || report->phase != DeployPhase::kRunning || report->revision != pending.number || arguments_.dry_run)
+      return advise();
+    context_.Show(what + ": checking that the command which began it has ended\n");
+    context_.clock().SleepFor(kHeartbeatLost, {});
+    const auto due = ns_.ReadDue(arguments_.airlock, arguments_.channel);
+    auto history = due ? storage_.History(installed.name) : Fail(due.error());
+    if (!history) return Fail(history.error());
+    if (FindReport(*due, installed.name) != report)
+      return Fail(Error::Invalid(what + ": another `release deploy` is at work on it. Try again when that has ended"));
+    installed.history = *std::move(history);
+    if (installed.history.empty() || !installed.history.front().is_pending()) return {};
+    // Helm upgrades from its last deployed revision, and adopts what this one has created.
+    if (installed.history.front().number != pending.number || !ns_.ForgetRevision(installed.name, pending.number))
+      return advise();
+    installed.history.erase(installed.history.begin());
+    return {};
   }
 
-  Result<Words> UpgradeCommand(const std::string& name, const DueRelease& due) const {
-    const auto values = helm_.save(due.values);
-    const auto images =
-        values ? manifest::ParseYaml(due.image_values, manifest::YamlScalars::kText) : Fail(values.error());
+  Result<Words> UpgradeCommand(const std::string& name, const DueRelease& due, const TenantValues& values) const {
+    const auto images = manifest::ParseYaml(due.image_values, manifest::YamlScalars::kText);
     if (!images) return Fail(images.error());
-    Words words = HelmCommand({"upgrade", "--install", name, due.chart, "--values=" + *values});
-    words.insert(words.end(), arguments_.helm_flags.begin(), arguments_.helm_flags.end());
+    Words words =
+        storage_.Command({"upgrade", "--install", name, due.chart, "--description=" + RevisionDescription(due)});
+    for (const std::string& content : {due.values, values.restored.is_null() ? "" : CompactJson(values.restored)}) {
+      if (content.empty()) continue;
+      const auto file = helm_.save(content);
+      if (!file) return Fail(file.error());
+      words.push_back("--values=" + *file);
+    }
+    words.insert(words.end(), values.flags.begin(), values.flags.end());
     AddSetFlags(*images, "", words);
     if (arguments_.dry_run) words.emplace_back("--dry-run=server");
     return words;
@@ -236,39 +229,77 @@ class Deployer {
                                   due.version, arguments_.channel));
     const auto name = ChooseName(due);
     if (name && !api::kRegionNameRule.holds(*name)) return Unusable("--name: expected a Helm release name like shop");
-    const auto history = name ? ReadHistory(*name) : Fail(name.error());
+    auto history = name ? storage_.History(*name) : Fail(name.error());
     if (!history) return Unusable(history.error());
-    const auto found = std::ranges::find(due.installs, *name, &api::HelmInstall::name);
-    const api::HelmInstall* last = found == due.installs.end() ? nullptr : &*found;
-    if (auto kept = history->empty() ? Status() : CheckValuesKept(*name, due, last); !kept)
-      return Unusable(kept.error());
-    const auto command = UpgradeCommand(*name, due);
+    InstalledRelease installed{*name, *std::move(history), FindReport(due, *name)};
+    if (auto cleared = ClearPendingRevision(installed); !cleared) return Unusable(cleared.error());
+    const auto values = ChooseValues(storage_, installed, due, arguments_.helm_flags);
+    const auto command = values ? UpgradeCommand(*name, due, *values) : Fail(values.error());
     if (!command) return Unusable(command.error());
     context_.Show(fmt::format("installing {} as the Helm release {}/{}\n", due.version, ns_.name(), *name));
+    if (values->restored_revision != 0)
+      context_.Show(
+          fmt::format("this is a rollback, so it has the values of revision {}. For others, add `-- --reset-values`\n",
+                      values->restored_revision));
     AwaitAdmission(due);
-    if (!arguments_.dry_run)
-      return Upgrade(*name, due, *command, last, history->empty() ? 0 : history->rbegin()->first);
+    if (!arguments_.dry_run) return Upgrade(installed, due, *command, *values);
     const auto exit = helm_.run(*command);
     return !exit                                 ? Unusable(exit.error())
            : *exit == UserHelm::Exit::kSucceeded ? CommandResult()
                                                  : Refused("Helm failed");
   }
 
-  CommandResult Upgrade(const std::string& name, const DueRelease& due, const Words& command,
-                        const api::HelmInstall* last, int last_revision) {
+  // The main thread only waits for Helm meanwhile.
+  Result<UserHelm::Exit> RunWithHeartbeat(const Words& command, api::HelmInstall report) {
+    const std::jthread heartbeat([&](const std::stop_token& stop) {
+      while (context_.clock().SleepFor(kHeartbeatInterval, stop)) {
+        ++report.heartbeat;
+        (void)ns_.Report(report.name, &report);  // the next one may get through
+      }
+    });
+    return helm_.run(command);
+  }
+
+  void WarnOfLeftovers(const std::string& name, int revision, const TenantValues& values, const Words& claims) {
+    const auto after = values.before.is_null() ? Json() : storage_.Values(name, revision);
+    if (const std::string dropped = after ? ListDroppedValues(values, *after) : ""; !dropped.empty())
+      context_.Show(fmt::format(
+          "warning: these values are no longer set: {}. `helm get values {} -n {} --revision {}` prints them\n",
+          dropped, name, ns_.name(), revision - 1));
+    const auto in_chart = claims.empty() ? std::set<std::string>() : storage_.Claims(name);
+    for (const std::string& claim : claims)
+      if (in_chart && !in_chart->contains(claim))
+        context_.Show(
+            fmt::format("warning: the chart no longer has the claim {0}. It is kept, unless it opted out. If its data "
+                        "is not needed, run: "
+                        "kubectl delete pvc -n {1} {0}\n",
+                        claim, ns_.name()));
+  }
+
+  CommandResult Upgrade(const InstalledRelease& installed, const DueRelease& due, const Words& command,
+                        const TenantValues& values) {
+    const std::string& name = installed.name;
+    const api::HelmInstall* last = installed.report ? &*installed.report : nullptr;
     api::HelmInstall report{.name = name,
                             .release = due.release,
                             .attempt = due.attempt,
-                            .has_own_values = GivesValues(arguments_.helm_flags)};
+                            .has_own_values = values.has_own,
+                            .revision = (installed.history.empty() ? 0 : installed.history.front().number) + 1};
+    // The operator does that too, but not before the Helm release follows the channel.
+    const auto claims = ns_.RetainClaims(name);
+    if (!claims) return Unusable(Error(claims.error()).While("retain the claims"));
     // After that, a failure comes from the user's own change.
     const bool was_deployed = last != nullptr && last->phase == DeployPhase::kDeployed && last->release == due.release;
     if (auto done = was_deployed ? Status() : ns_.Report(name, &report); !done) return Unusable(done.error());
-    const auto exit = helm_.run(command);
+    const auto exit = was_deployed ? helm_.run(command) : RunWithHeartbeat(command, report);
     const bool succeeded = exit == UserHelm::Exit::kSucceeded;
     // A typo in a flag must not roll back the other tenants. Helm records a revision once it changes the cluster.
-    const auto is_new_failure = [&](const auto& one) { return one.first > last_revision && one.second == "failed"; };
-    reported_failure_ = exit == UserHelm::Exit::kFailed && !was_deployed &&
-                        std::ranges::any_of(ReadHistory(name).value_or(std::map<int, std::string>()), is_new_failure);
+    const auto is_new_failure = [&](const HelmRevision& one) {
+      return one.number >= report.revision && one.status == "failed";
+    };
+    reported_failure_ =
+        exit == UserHelm::Exit::kFailed && !was_deployed &&
+        std::ranges::any_of(storage_.History(name).value_or(std::vector<HelmRevision>()), is_new_failure);
     const auto running = succeeded || reported_failure_ ? LabelWorkloads(name, due) : 0;
     report.phase = succeeded ? DeployPhase::kDeployed : DeployPhase::kFailed;
     if (auto done = ns_.Report(name, succeeded || reported_failure_ ? &report : last); !done)
@@ -278,6 +309,7 @@ class Deployer {
       return Refused(reported_failure_
                          ? fmt::format("Helm failed to install {}, and its wave counts that as a failure", due.version)
                          : "Helm did not finish. The wave does not count that as a failure of the release");
+    WarnOfLeftovers(name, report.revision, values, *claims);
     if (*running == 0)
       return Refused(fmt::format(
           "no workload of {} has an image of {}: give the channel's images their `values`, as `kubectl rempart release "
@@ -291,6 +323,7 @@ class Deployer {
   CommandContext& context_;
   const UserHelm& helm_;
   TenantNamespace ns_;
+  const HelmStorage storage_;
   bool reported_failure_ = false;  // by the last Install
 };
 

@@ -1,17 +1,18 @@
 """A wave sees a whole Helm release, and a rollback loses nothing. Tenants use `release deploy`, with the ClusterRole edit."""
 import json
+import os
+import signal
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import pytest
-from chart_tenants import App, Region, reviewed_permissions
-from supply_chain import has, now
+from supply_chain import has
 
-from lib.api import Object, condition, field
+from lib.api import Object, field
+from lib.chart_tenants import App, Region, reviewed_permissions
 from lib.charts import Files, package, role_files
-from lib.flux import flux_definition
-from lib.helm import helm3
+from lib.helm import helm3, newest_helm
 from lib.layered_chart import DB_IMAGE, LABELS, WEB_IMAGE, chart_pod, claim, layered_chart, migration, template
 from lib.process import run
 from lib.wait import wait_until
@@ -27,8 +28,6 @@ NO_NODE: Object = {"resources": {"requests": {"cpu": 1000}}}
 def region() -> Iterator[Region]:
     with ExitStack() as stack:
         started = Region(stack, "chart-rollout", {"enforcement": "Enforce", "images": {"requireRelease": True}})
-        started.api.apply(flux_definition("helm", "v2", "HelmRelease", "helmreleases"))
-        started.api.items("HelmRelease")  # waits until it is served
         stack.enter_context(started.cluster.start_operator(as_chart=True))
         yield started
 
@@ -62,6 +61,9 @@ def test_crashing_subchart_fails_the_canary_and_its_pod_is_replaced_under_a_budg
     app.configure()
     assert production.wait() == 1
     has(production.output(), "1.1.0 has failed: namespace blog-prod is to run 1.0.0")
+    app.wait_for("1.1.0", "GoingBack", "the rollback waits for Flux")
+    has(" ".join(region.cluster.rempart("status", status=None).output.split()),
+        "The rollback of blog-1.1.0 has not finished. Namespace blog-canary waits for Flux, or for somebody to run")
     plain_upgrade(app, "canary", "1.0.0")
     app.wait_for_pod("canary", app.image("db", "db-1.0.0"))
     app.wait_for("1.1.0", "WentBack")
@@ -97,19 +99,16 @@ def test_failed_hook_counts_although_helm_deletes_it(region: Region) -> None:
     app.wait_for("1.1.0", "WentBack", "the chart's job/migrate failed")
 
 
-def test_failed_first_install_uses_the_failure_budget_with_deploy_and_with_flux(region: Region) -> None:
-    app = App(region, "first", "good", "denied", "flux", one_wave=True)
+def test_failed_first_install_uses_the_failure_budget(region: Region) -> None:
+    app = App(region, "first", "good", "denied", "other", one_wave=True)
     app.offer("1.0.0", only_if(".Values.invalid", {"templates/bad.yaml": "apiVersion: v1\nkind: Service\nmetadata: {name: bad}"}))
     app.configure(soak="1h", maxFailures=1)
     app.approve("1.0.0")
     app.deploy("good", "1.0.0", "--", "--set", "image.tag=latest")  # the release's image wins
     app.deploy("denied", "1.0.0", "--", "--set", "invalid=true", status=1)
     app.wait_for("1.0.0", "RollingOut", "failed within maxFailures: first-denied/")
-    digest = app.due("good", "chart").partition("@")[2]
-    app.api.create({"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "first"}, "spec": {},
-                    "status": {"lastAttemptedRevisionDigest": digest, "history": [{"ociDigest": digest, "status": "failed", "lastDeployed": now()}]}},
-                   "first-flux")
-    app.wait_for("1.0.0", "Stopped", "first-flux: Helm failed to install the chart (2 namespaces failed")
+    app.deploy("other", "1.0.0", "--", "--set", "invalid=true", status=1)
+    app.wait_for("1.0.0", "Stopped", "first-other: Helm failed to install the chart (2 namespaces failed")
 
 
 @pytest.mark.parametrize("renames", [False, True], ids=["added", "renamed"])
@@ -181,35 +180,109 @@ def test_release_that_changes_only_the_values_waits_for_them_and_can_fail(region
     assert "worker" not in app.due("canary", "values")
 
 
-def test_rollback_waits_until_a_new_claim_and_crd_are_kept(region: Region, cleanup: ExitStack) -> None:
+def test_rollback_retains_a_new_claim_and_waits_until_a_new_crd_is_kept(region: Region, cleanup: ExitStack) -> None:
     app = App(region, "ward", "canary")
     app.as_user = []  # a CRD needs an admin
     app.roll_out("1.0.0", "canary")
     app.configure(soak="1h")
     app.offer("1.1.0", {"templates/data.yaml": template(claim("uploads"), DEFINITION)})
-    has(app.approve("1.1.0"), "Deleted by a rollback: 2", "PersistentVolumeClaim/uploads is new, so Helm would delete it with its data")
+    has(app.approve("1.1.0"), "Deleted by a rollback: 1", "CustomResourceDefinition/wards.vendor.example is new, so Helm would delete it")
     follow = cleanup.enter_context(app.start_deploy("canary", "1.1.0", "--follow"))
     app.wait_for_soak("1.1.0")
     app.release("abort", "ward-1.1.0", "--force")
     assert follow.wait() == 1
     has(follow.output(), "namespace ward-canary does not roll back")
-    commands: list[str] = []
-
-    def next_command() -> str:
-        problem = condition({"status": app.status("1.1.0")}, "RollbackHealthy")
-        command = problem.get("message", "").partition("run: ")[2]
-        return "" if command in commands or problem["reason"] != "WouldDeleteData" else command
-
-    for _ in range(2):
-        commands.append(wait_until("the command that keeps the data", next_command, retry=(KeyError,)))
-        assert app.due("canary") == "1.1.0"
-        region.cluster.run(*commands[-1].split())
+    problem = app.api.wait_for_condition("Release", "ward-1.1.0", "RollbackHealthy", reason="WouldDeleteData", message="customresourcedefinition/")
+    assert app.due("canary") == "1.1.0"
+    region.cluster.run(*problem["message"].partition("run: ")[2].split())
     app.wait_for_due("canary", "1.0.0")
-    app.deploy("canary")
+    has(app.deploy("canary"), "the chart no longer has the claim uploads")
     app.wait_for("1.1.0", "Aborted")
     for kept in (app.api.get("PersistentVolumeClaim", "uploads", "ward-canary"), app.api.get("CustomResourceDefinition", "wards.vendor.example")):
         assert "deletionTimestamp" not in kept["metadata"]
     app.api.wait_for_condition("Release", "ward-1.1.0", "RollbackHealthy")
+
+
+def claim_uid(app: App, name: str) -> str:
+    """Returns "" for a claim that is gone or being deleted."""
+    metadata = field(app.api.find("PersistentVolumeClaim", name, f"{app.name}-canary"), "metadata", {})
+    return "" if "deletionTimestamp" in metadata else metadata.get("uid", "")
+
+
+@pytest.mark.parametrize("major", [3, 4])
+def test_plain_helm_deletes_no_claim_unless_it_opted_out(region: Region, major: int) -> None:
+    app = App(region, f"keep{major}", "canary", helm=helm3() if major == 3 else newest_helm())
+    namespace = f"{app.name}-canary"
+    app.roll_out("1.0.0", "canary", files=only_if("not .Values.none", {"templates/data.yaml": template(claim("data"), claim("cache"))}))
+
+    def wait_for_annotation(name: str) -> None:
+        app.api.wait_for("PersistentVolumeClaim", name, lambda one: one["metadata"]["annotations"].get("helm.sh/resource-policy") == "keep", namespace)
+
+    for name in ("data", "cache"):
+        wait_for_annotation(name)
+    before = claim_uid(app, "data")
+    region.cluster.kubectl("annotate", "--overwrite", "pvc/cache", "helm.sh/resource-policy=delete", "-n", namespace)
+    plain_upgrade(app, "canary", "1.0.0", "--set", "none=true")
+    assert (claim_uid(app, "data"), claim_uid(app, "cache")) == (before, "")
+    app.api.wait_for_deletion("PersistentVolumeClaim", "cache", namespace)
+    for revision in (1, 2):  # Helm 3 removes the annotation when it adopts the claim again
+        wait_for_annotation("data")
+        region.cluster.run(app.helm, "rollback", app.name, revision, "-n", namespace, env=app.env)
+        assert claim_uid(app, "data") == before
+    region.cluster.kubectl("delete", "pvc/data", "-n", namespace, "--as=tenant")
+
+
+def test_rollback_has_the_earlier_values_and_no_value_is_dropped_silently(region: Region, cleanup: ExitStack, work: Path) -> None:
+    app = App(region, "moved", "canary")
+    data, mine = {"templates/data.yaml": template(claim("data"))}, work / "mine.yaml"
+
+    def values() -> Object:
+        return json.loads(region.cluster.run(app.helm, "get", "values", "moved", "-n", "moved-canary", "-o", "json", env=app.env).stdout)
+
+    app.offer("1.0.0", only_if(".Values.persistence", data))
+    app.approve("1.0.0")
+    mine.write_text("persistence: true\nlevel: 1")
+    app.deploy("canary", "1.0.0", "--", "-f", mine)
+    app.wait_for("1.0.0", "RolledOut")
+    before = claim_uid(app, "data")
+    has(app.deploy("canary", "--", "--set", "level=2", status=2), "which this upgrade would drop (persistence)")
+    app.deploy("canary", "--", "--set", "level=2,persistence=true")
+
+    app.configure(soak="1h")
+    app.offer("2.0.0", only_if(".Values.storage", data))
+    app.approve("2.0.0")
+    mine.write_text("storage: true")
+    follow = cleanup.enter_context(app.start_deploy("canary", "2.0.0", "--follow", "--", "-f", mine, "--timeout=4m"))
+    app.wait_for_soak("2.0.0")
+    app.release("abort", "moved-2.0.0")
+    assert follow.wait() == 1
+    has(follow.output(), "these values are no longer set: level, persistence", "it has the values of revision 2", "has rolled back to 1.0.0")
+    assert (values()["level"], values()["persistence"], "storage" in values(), claim_uid(app, "data")) == (2, True, False, before)
+    app.deploy("canary", "--", "--set", "level=3,persistence=true")
+    assert values()["level"] == 3, "after the rollback, the tenant changes its values again"
+
+
+def test_deploy_adopts_an_installation_and_recovers_after_it_was_killed(region: Region, cleanup: ExitStack) -> None:
+    app = App(region, "lost", "canary")
+    hook = {path: text.replace('"backoffLimit"', '"suspend": {{ .Values.slow | default false }}, "backoffLimit"') for path, text in migration().items()}
+    app.offer("1.0.0", hook)
+    app.approve("1.0.0")
+    app.api.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "rempart-images", "namespace": "lost-canary"}})
+    app.wait_for_due("canary", "1.0.0")
+    region.cluster.run(app.helm, "install", "intranet", app.due("canary", "chart"), "-n", "lost-canary", "-f", "-",
+                       stdin=app.due("canary", "values"), env=app.env)
+
+    first = cleanup.enter_context(app.start_deploy("canary", "1.0.0", "--", "--set", "slow=true"))
+    app.api.wait_for("Job", "migrate", namespace="lost-canary")
+    has(app.deploy("canary", "--", "--set", "slow=false", status=2), "another `release deploy` is at work")
+    helms = Path(f"/proc/{first.pid}/task/{first.pid}/children").read_text().split()
+    first.kill()
+    for pid in helms:
+        with suppress(ProcessLookupError):
+            os.kill(int(pid), signal.SIGKILL)
+    has(app.deploy("canary", "--", "--set", "slow=false"), "revision 2 of the Helm release intranet is pending-upgrade", "1.0.0 is installed")
+    app.wait_for("1.0.0", "RolledOut")
+    assert region.cluster.run(app.helm, "list", "-q", "-n", "lost-canary", env=app.env).stdout.split() == ["intranet"]
 
 
 def test_release_with_a_migration_stops_instead_of_rolling_back(region: Region) -> None:

@@ -10,9 +10,9 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from chart_tenants import App, Region, reviewed_permissions
 
 from lib.api import field
+from lib.chart_tenants import App, Region, reviewed_permissions
 from lib.process import Process
 from lib.registry import ReferrersRegistry
 

@@ -9,7 +9,8 @@ from lib.workloads import pod_spec, workload
 
 WEB_IMAGE = "{{ .Values.image.registry }}/{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 DB_IMAGE = "{{ .Values.image.repository }}:{{ .Values.image.tag }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
-LABELS = {"helm.sh/chart": "{{ .Chart.Name }}-{{ .Chart.Version }}", "app.kubernetes.io/instance": "{{ .Release.Name }}"}
+LABELS = {"helm.sh/chart": "{{ .Chart.Name }}-{{ .Chart.Version | replace `+` `_` }}",
+          "app.kubernetes.io/instance": "{{ .Release.Name }}"}
 
 
 def template(*objects: Object) -> str:

@@ -35,10 +35,12 @@ class Region:
         target.sign(digest, str(self.supplier.key("vendor")))
         return f"{self.supplier.host}/{repository}@{digest}"
 
-    def push_chart(self, archive: Path, name: str) -> None:
+    def push_chart(self, archive: Path, name: str) -> str:
+        """Returns its digest."""
         pushed = run("helm", "push", "--plain-http", archive, f"oci://{self.supplier.host}/charts", env={"HOME": self.supplier.folder})
         (digest,) = re.findall(r"Digest: (\S+)", pushed.output)
         Repository(f"{self.supplier.host}/charts/{name}").sign(digest, str(self.supplier.key("vendor")))
+        return digest
 
 
 class App:
@@ -65,6 +67,8 @@ class App:
         """Applies the Airlock, with these fields in each wave. Shorten failAfter only after a crash: healthy pods can be slow too."""
         airlock = self.region.supplier.airlock([one | wave for one in self.waves], self.name, **self.spec)
         airlock["spec"].setdefault("source", {})["channels"] = [self.channel]
+        if not self.channel:
+            del airlock["spec"]["source"]
         airlock["spec"]["signatures"][0]["repositories"] = ["**"]
         self.api.apply(airlock)
 

@@ -250,6 +250,10 @@ project_version() { sed -nE 's/^project\(rempart VERSION ([0-9.]+).*/\1/p' "$ROO
 FLUX_MODULE=$ROOT/tests/integration/flux-sync
 flux_dir() { say "$CACHE/tools/flux-$(cat "$FLUX_MODULE"/{go.mod,main.go} | cksum | cut -d' ' -f1)"; }
 
+# flux_controllers_dir: where `hack/bootstrap flux-controllers` puts kustomize-controller, helm-controller and their CRDs
+FLUX_CONTROLLERS_MODULE=$ROOT/tests/integration/flux/controllers
+flux_controllers_dir() { say "$CACHE/tools/flux-controllers-$(cksum <"$FLUX_CONTROLLERS_MODULE/go.mod" | cut -d' ' -f1)"; }
+
 # operators_dir: where `hack/bootstrap operators` puts the programs and manifests of third-party operators
 OPERATORS=$ROOT/tests/e2e/operators
 operators_dir() { say "$CACHE/tools/operators-$(cat "$OPERATORS"/*/{go.mod,*.go} | cksum | cut -d' ' -f1)"; }

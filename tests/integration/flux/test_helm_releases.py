@@ -1,0 +1,194 @@
+"""Staged updates with Flux's real kustomize-controller and helm-controller. The HelmRelease says whether a release is installed."""
+import json
+from collections.abc import Iterator
+from contextlib import ExitStack
+
+import pytest
+from flux_tenants import HOME, FluxApp, FluxRegion, bind
+from stand_ins import SCHEDULER
+
+from lib.api import Object, condition, field, load
+from lib.charts import package
+from lib.layered_chart import chart_pod, claim, layered_chart, migration, template
+from lib.pages import yaml_block
+from lib.workloads import workload
+
+DATA = {"templates/data.yaml": template(claim("data"))}
+MIGRATION = migration(schedulerName=SCHEDULER)
+REJECTED = {"templates/bad.yaml": "apiVersion: v1\nkind: Service\nmetadata: {name: bad}"}
+
+
+@pytest.fixture(scope="module")
+def region() -> Iterator[FluxRegion]:
+    with ExitStack() as stack:
+        yield FluxRegion(stack)
+
+
+def with_fixed_source(source: Object, release: Object) -> tuple[Object, Object]:
+    """The recipe of earlier manuals, which must keep working."""
+    source["metadata"]["name"] = release["spec"]["chartRef"]["name"] = "shop"
+    del release["spec"]["timeout"], release["spec"]["postRenderers"]
+    return source, release
+
+
+def claim_uid(app: FluxApp, tenant: str) -> str:
+    metadata = app.api.get("PersistentVolumeClaim", "data", f"{app.name}-{tenant}")["metadata"]
+    assert "deletionTimestamp" not in metadata
+    return metadata["uid"]
+
+
+def test_no_image_runs_before_its_migration_and_a_fix_clears_the_failed_release(region: FluxRegion) -> None:
+    app = FluxApp(region, "shop", "canary", "prod")
+    app.commit(*app.recipe("canary"), *app.recipe("prod"))
+    app.ship("1.0.0", DATA)
+    app.wait_for("1.0.0", "RolledOut")
+    before = claim_uid(app, "canary")
+
+    region.stand_ins.failing_jobs.add(app.web_digest("1.1.0"))
+    app.ship("1.1.0", DATA | MIGRATION)
+    app.wait_for("1.1.0", "WentBack", "wave canary failed")
+    assert app.web_digest("1.1.0") not in json.dumps(app.api.items("ReplicaSet"))
+    assert app.due("prod") == "1.0.0"
+    app.api.wait_for_condition("Release", "shop-1.1.0", "Stalled")
+
+    app.ship("1.2.0", DATA | MIGRATION)
+    app.wait_for("1.2.0", "RolledOut")
+    assert all(app.helm_history(one)[-1]["chart"].startswith("shop-1.2.0") for one in ("canary", "prod"))
+    assert not condition(app.api.wait_for("Release", "shop-1.1.0", lambda one: condition(one, "Stalled")["status"] == "False"), "Ready")
+
+    app.commit(*app.recipe("prod"))
+    app.api.wait_for_deletion("HelmRelease", "shop", "shop-canary")
+    assert claim_uid(app, "canary") == before, "the recipe keeps claims also in an uninstall"
+
+
+def test_failed_upgrade_counts_from_another_namespace(region: FluxRegion) -> None:
+    app = FluxApp(region, "far", "canary", "prod")
+    objects = []
+    for tenant in ("canary", "prod"):
+        source, release = app.recipe(tenant)
+        bind(region, "RoleBinding", "admin", "deployer", HOME, f"far-{tenant}")
+        source["metadata"] |= {"namespace": HOME, "name": f"{tenant}-{source['metadata']['name']}"}
+        release["metadata"] |= {"namespace": HOME, "name": tenant}
+        release["spec"] |= {"targetNamespace": f"far-{tenant}", "storageNamespace": f"far-{tenant}", "releaseName": "shop"}
+        release["spec"]["chartRef"]["name"] = source["metadata"]["name"]
+        objects += [source, release]
+    app.commit(*objects)
+    app.ship("1.0.0")
+    app.wait_for("1.0.0", "RolledOut")
+    app.ship("1.1.0", REJECTED)
+    app.wait_for("1.1.0", "WentBack", "HelmRelease flux-system/canary: Helm upgrade failed")
+    assert len(app.helm_history("prod")) == 1
+
+
+def test_first_install_that_fails_counts_although_flux_uninstalls_it(region: FluxRegion) -> None:
+    app = FluxApp(region, "first", "canary")
+    source, release = app.recipe("canary")
+    release["spec"]["install"] = {"remediation": {"remediateLastFailure": True}}
+    app.commit(source, release)
+    app.ship("1.0.0", REJECTED)
+    app.wait_for("1.0.0", "Stopped", "HelmRelease first-canary/shop: Helm install failed")
+
+
+def test_remediation_hides_no_failure_and_deletes_no_claim(region: FluxRegion) -> None:
+    """The channel has only images, as in the manual's section Flux HelmRelease."""
+    app = FluxApp(region, "heal", "canary")
+    web = workload("Deployment", "web", chart_pod("{{ .Values.image.repository }}:{{ .Values.image.tag }}", schedulerName=SCHEDULER))
+    files = DATA | {"templates/web.yaml": template(web), "charts/db/templates/db.yaml": ""}
+    chart = region.push_chart(package(layered_chart("heal", "1", files), "1.0.0"), "heal")
+    app.configure()
+    app.api.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "rempart-images"}}, namespace="heal-canary")
+
+    def ship(version: str) -> None:
+        app.image("web", version)
+        app.release("create", "heal", version, "acme/heal/web", "--airlock=heal")
+        app.approve(version)
+
+    ship("1.0.0")
+    app.wait_for_due("canary", "1.0.0")
+    (documented,) = load(yaml_block("airlock-charts.md", "valuesKey").replace("vendor.web.web", "heal.heal.web"))
+    source, release = with_fixed_source(*app.recipe("canary"))
+    source["metadata"]["annotations"] = release["metadata"]["annotations"] = {}
+    source["spec"] |= {"url": f"oci://{region.supplier.host}/charts/heal", "ref": {"digest": chart}}
+    del release["spec"]["values"]
+    release["spec"] |= documented["spec"] | {
+        "commonMetadata": {"labels": {"rempart.dev/channel": "heal", "rempart.dev/image-writer": "owner"}}, "driftDetection": {"mode": "enabled"},
+        "upgrade": {"timeout": "10s", "remediation": {"remediateLastFailure": True, "strategy": "uninstall"}}}
+    app.commit(source, release)
+    app.wait_for("1.0.0", "RolledOut")
+    before = claim_uid(app, "canary")
+
+    region.stand_ins.unready.add(app.web_digest("1.1.0"))
+    ship("1.1.0")
+    app.wait_for("1.1.0", "RollingOut", "set upgrade.remediation.strategy to rollback")
+    assert app.due("canary") == "1.0.0"
+    release["spec"]["upgrade"]["remediation"]["strategy"] = "rollback"
+    app.commit(source, release)
+    app.wait_for("1.1.0", "WentBack", "HelmRelease heal-canary/shop: Helm upgrade failed")
+    app.wait_for_helm("canary", "UpgradeSucceeded")
+    release["spec"]["upgrade"]["timeout"] = "5m"
+    app.commit(source, release)
+    app.api.wait_for_field("HelmRelease", "shop", "spec.upgrade.timeout", "5m", "heal-canary")
+    ship("1.2.0")
+    app.wait_for("1.2.0", "RolledOut")
+    assert claim_uid(app, "canary") == before
+    assert app.api.get("PersistentVolumeClaim", "data", "heal-canary")["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep"
+
+
+def test_retry_of_a_stopped_release_rolls_nothing_back_and_makes_flux_try_again(region: FluxRegion) -> None:
+    app = FluxApp(region, "retry", "canary")
+    app.commit(*with_fixed_source(*app.recipe("canary")))
+    app.ship("1.0.0", MIGRATION)
+    app.wait_for("1.0.0", "RolledOut")
+    app.commit(*app.recipe("canary"))  # as the upgrade notes advise
+    app.api.wait_for("HelmRelease", "shop", lambda one: field(one, "status.history.0.version") == 2, "retry-canary")
+    region.stand_ins.failing_jobs.add(app.web_digest("1.1.0"))
+    app.ship("1.1.0", MIGRATION, "--on-failure", "Stop")
+    app.wait_for("1.1.0", "Stopped")
+    app.wait_for_helm("canary", "UpgradeFailed")
+    region.stand_ins.failing_jobs.clear()
+    app.release("resume", "retry-1.1.0")
+    app.wait_for("1.1.0", "Pending")
+    app.approve("1.1.0")
+    app.wait_for("1.1.0", "RolledOut")
+    assert [(one["chart"].partition("+")[0], one["status"]) for one in app.helm_history("canary")[2:]] == [
+        ("retry-1.1.0", "failed"), ("retry-1.1.0", "deployed")]
+
+
+def test_timeout_below_fail_after_does_not_fail_slow_pods(region: FluxRegion) -> None:
+    app = FluxApp(region, "slow", "canary")
+    source, release = app.recipe("canary")
+    release["spec"]["upgrade"] = {"timeout": "10s"}
+    app.commit(source, release)
+    app.ship("1.0.0")
+    app.wait_for("1.0.0", "RolledOut")
+    region.stand_ins.unready.add(app.web_digest("1.1.0"))
+    app.ship("1.1.0")
+    app.wait_for_helm("canary", "UpgradeFailed")
+    app.wait_for("1.1.0", "RollingOut", "Helm upgrade failed")
+    region.stand_ins.unready.clear()
+    app.wait_for("1.1.0", "RolledOut")
+    assert app.helm_history("canary")[-1]["status"] == "deployed"
+
+
+def test_new_values_wait_for_flux_and_a_tenants_own_mistake_fails_no_release(region: FluxRegion) -> None:
+    app = FluxApp(region, "tune", "canary")
+    app.commit(*app.recipe("canary"))
+    app.ship("1.0.0", {path: "{{ if .Values.bad }}\n" + text + "\n{{ end }}" for path, text in REJECTED.items()})
+    app.wait_for("1.0.0", "RolledOut")
+    app.api.patch("Kustomization", "tune", {"spec": {"suspend": True}}, HOME)
+    app.channel["chart"]["values"] = {"level": 2}
+    app.configure(soak="1h")
+    app.release("create", "tune", "1.0.1", "acme/tune/web:1.0.0", "acme/tune/db:1", "--chart=charts/tune:1.0.0", "--airlock=tune")
+    app.approve("1.0.1")
+    app.wait_for("1.0.1", "RollingOut", "HelmRelease tune-canary/shop has not installed tune-1.0.1")
+    app.api.patch("Kustomization", "tune", {"spec": {"suspend": False}}, HOME)
+    app.wait_for_soak("1.0.1")
+
+    def set_values(text: str) -> None:
+        app.api.apply({"apiVersion": "v1", "kind": "ConfigMap", "data": {"values.yaml": text},
+                       "metadata": {"name": "shop-values", "labels": {"reconcile.fluxcd.io/watch": "Enabled"}}}, namespace="tune-canary")
+
+    set_values("bad: true")
+    app.wait_for("1.0.1", "RollingOut", "Helm upgrade failed")
+    set_values("bad: false")
+    app.wait_for("1.0.1", "RollingOut", "wave canary is soaking")

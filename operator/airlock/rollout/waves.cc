@@ -303,13 +303,15 @@ class Round {
     if (one.release->has_chart && target != nullptr && !target->release->has_chart && !one.now.waves.empty())
       one.now.message += Say(language_, "; the previous release has no chart, so roll this chart back with Helm",
                              " ; la version précédente n'a pas de chart : annulez celui-ci avec Helm");
-    if (is_writing || keeper == followers_.end()) return;
-    if (one.release->has_chart && target->release->has_chart && keeper->runs == one.name())
+    const auto waiter = std::ranges::find_if(followers_, [&](const Follower& follower) {
+      return follower.owner_writes && follower.runs == one.name() && (blocks(follower) || keeps_pod(follower));
+    });
+    if (target != nullptr && one.release->has_chart && target->release->has_chart && waiter != followers_.end())
       one.now.message +=
           Say(language_, "; the rollback waits for Flux or `kubectl rempart release deploy` in namespace {}",
               " ; le retour arrière attend Flux ou `kubectl rempart release deploy` dans l'espace de noms {}",
-              keeper->key.ns);
-    else
+              waiter->key.ns);
+    else if (!is_writing && keeper != followers_.end())
       one.now.message += Say(
           language_, "; the rollback waits for pod {}/{} of {} ({}): delete it if its controller does not replace it",
           " ; le retour arrière attend le pod {}/{} de {} ({}) : supprimez-le si son contrôleur ne le remplace pas",

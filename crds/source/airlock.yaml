@@ -51,6 +51,11 @@ spec:
               fieldPath: .quarantine.registry.prefix
               reason: FieldValueRequired
               message: is needed if the quarantine is in the region's own registry; name a project that nodes cannot pull from
+            - rule: >-
+                !has(self.quarantine) || !has(self.quarantine.registry.prefix) || !has(self.registry.prefix) ||
+                self.quarantine.registry.host != self.registry.host || self.quarantine.registry.prefix != self.registry.prefix
+              fieldPath: .quarantine.registry.prefix
+              message: is the region's own; name a project that nodes cannot pull from
             - rule: has(self.sigstore) || !self.signatures.exists(one, has(one.keyless))
               fieldPath: .sigstore
               reason: FieldValueRequired
@@ -68,6 +73,10 @@ spec:
                 description: The region's own registry, which nodes pull from.
                 type: object
                 required: [host]
+                x-kubernetes-validations:
+                - rule: has(self.prefix) == has(oldSelf.prefix)
+                  fieldPath: .prefix
+                  message: cannot be changed; make another Airlock
                 properties:
                   host:
                     description: The registry's host, with the port if it is not 443. A loopback address without `ca` uses plain HTTP.
@@ -75,6 +84,13 @@ spec:
                     minLength: 1
                     maxLength: 253
                     pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?$
+                    x-kubernetes-validations:
+                    - {rule: self == oldSelf, message: cannot be changed; make another Airlock}
+                  prefix:
+                    description: A path before every repository's name, such as a Harbor project.
+                    type: string
+                    maxLength: 253
+                    pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
                     x-kubernetes-validations:
                     - {rule: self == oldSelf, message: cannot be changed; make another Airlock}
                   ca:

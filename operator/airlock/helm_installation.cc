@@ -9,6 +9,7 @@
 #include "operator/airlock/flux_installer.h"
 #include "operator/airlock/release/membership.h"
 #include "operator/airlock/rollout/version.h"
+#include "operator/api/region_registry.h"
 
 namespace rempart::airlock {
 namespace {
@@ -84,8 +85,9 @@ HelmInstallation::HelmInstallation(const cache::Caches& caches, const Memory& me
 }
 
 bool HelmInstallation::HasChannelImage(const api::Child& child) const {
+  const api::AirlockPtr airlock = memory_.stores.airlocks.Get({"", airlock_});
   return std::ranges::any_of(child.containers, [&](const api::ContainerImage& one) {
-    return memory_.stores.ChannelHas(airlock_, channel_, api::ImageRepository(one.image));
+    return memory_.stores.ChannelHas(airlock_, channel_, api::ReleaseRepositoryOf(one.image, airlock.get()));
   });
 }
 

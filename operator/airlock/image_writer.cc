@@ -8,6 +8,7 @@
 
 #include "operator/airlock/release/admission.h"
 #include "operator/airlock/rollout/version.h"
+#include "operator/api/image_volumes.h"
 #include "operator/cache/disruptions.h"
 #include "src/kube/apply.h"
 
@@ -36,8 +37,8 @@ Json ImagePatch(const api::Child& child, const std::vector<ImageMatch>& matches,
     const std::size_t name = api::ImageName(before).size(), digest = before.find('@');
     const std::string tag = digest == before.npos ? "" : before.substr(name, digest - name);
     const std::string path =
-        fmt::format("{}/spec/template/spec/{}/image", child.kind == api::ChildKind::kCronJob ? "/spec/jobTemplate" : "",
-                    match.container->path);
+        fmt::format("{}/spec/template/spec/{}", child.kind == api::ChildKind::kCronJob ? "/spec/jobTemplate" : "",
+                    api::PathOfReference(*match.container));
     add("test", path, before);
     add("replace", path, fmt::format("{}/{}{}@{}", registry, match.image->repository, tag, match.image->digest));
   }

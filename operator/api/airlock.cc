@@ -376,6 +376,8 @@ Result<Airlock> DecodeAirlock(kube::View object) {
     airlock.region = reader.Text(spec["region"], kRegionNameRule, Need::kRequired);
     if (const Field registry = spec["registry"]; reader.Object(registry, Need::kRequired)) {
       airlock.registry = reader.Text(registry["host"], kRegistryHostRule, Need::kRequired);
+      if (const auto prefix = reader.Text(registry["prefix"], kRepositoryNameRule, Need::kOptional); !prefix.empty())
+        airlock.registry += "/" + prefix;
       airlock.registry_ca = reader.Text(registry["ca"], kCaCertificatesRule, Need::kOptional);
     }
     const auto root = ReadTrustedRoot(spec, reader);

@@ -8,6 +8,7 @@
 #include "operator/api/decoded_text.h"
 #include "operator/api/governed.h"
 #include "operator/api/helm_release.h"
+#include "operator/api/image_volumes.h"
 #include "operator/api/observed.h"
 #include "src/base/json.h"
 #include "src/base/text.h"
@@ -248,7 +249,7 @@ Result<Child> DecodeChild(ChildKind kind, kube::View object) {
   }
 
   if (child.subscription || child.helm || !child.image_digests.empty()) {
-    child.containers = ReadContainerImages(pod_spec);
+    child.containers = ReadContainerAndVolumeImages(pod_spec);
     child.template_hash = std::hash<std::string>()(TemplateOf(kind, spec).Minified());
   }
 

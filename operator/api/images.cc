@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "operator/api/decoded_text.h"
+#include "operator/api/image_volumes.h"
 
 namespace rempart::api {
 namespace {
@@ -20,6 +22,33 @@ bool WaitsForEnvironment(kube::View container_status) {
   // The kubelet gives this reason for a missing Secret, but also for an image that would run as root.
   if (reason == "CreateContainerConfigError") return !waiting["message"].Str().contains("runAsNonRoot and image");
   return reason == "ContainerCreating" || reason == "PodInitializing";
+}
+
+std::vector<ContainerImage> ReadImageVolumes(kube::View pod_spec) {
+  std::vector<ContainerImage> images;
+  std::size_t index = 0;
+  pod_spec["volumes"].ForEachElement([&](kube::View one) {
+    if (const kube::View image = one["image"]["reference"]; image.exists() && images.size() < kMaxImagesOfPod)
+      images.push_back({KnownText(one["name"]), KnownText(image), fmt::format("volumes/{}", index)});
+    ++index;
+  });
+  return images;
+}
+
+// Returns the images that may make a container fail: its own, and those that it mounts.
+std::vector<ContainerImage> ReadImagesByContainer(kube::View pod_spec) {
+  std::vector<ContainerImage> images = ReadContainerImages(pod_spec);
+  const std::vector<ContainerImage> volumes = ReadImageVolumes(pod_spec);
+  if (volumes.empty()) return images;
+  for (const char* list : {"containers", "initContainers"})
+    pod_spec[list].ForEachElement([&](kube::View container) {
+      std::set<std::string_view> mounted;
+      container["volumeMounts"].ForEachElement([&](kube::View mount) { mounted.insert(mount["name"].Str()); });
+      for (const ContainerImage& volume : volumes)
+        if (mounted.contains(volume.container) && images.size() < 2 * kMaxImagesOfPod)
+          images.push_back({KnownText(container["name"]), volume.image, volume.path});
+    });
+  return images;
 }
 
 }  // namespace
@@ -54,6 +83,16 @@ std::vector<ContainerImage> ReadContainerImages(kube::View pod_spec) {
   return images;
 }
 
+std::vector<ContainerImage> ReadContainerAndVolumeImages(kube::View pod_spec) {
+  std::vector<ContainerImage> images = ReadContainerImages(pod_spec);
+  for (ContainerImage& volume : ReadImageVolumes(pod_spec)) images.push_back(std::move(volume));
+  return images;
+}
+
+std::string PathOfReference(const ContainerImage& image) {
+  return image.path + (image.path.starts_with("volumes/") ? "/image/reference" : "/image");
+}
+
 std::vector<std::string> ReadImageDigests(kube::View pod_spec) {
   std::set<std::string_view> digests;
   const auto add = [&](kube::View image) {
@@ -78,7 +117,7 @@ std::vector<std::string> ReadUnreadyDigests(kube::View pod) {
   }
   if (!any_unready && pod["spec"]["readinessGates"].Size() > 0) return {};
   std::vector<std::string> digests;
-  for (const ContainerImage& one : ReadContainerImages(pod["spec"]))
+  for (const ContainerImage& one : ReadImagesByContainer(pod["spec"]))
     if (const auto digest = ImageDigest(one.image);
         !digest.empty() && (!any_unready || suspects.contains(one.container)))
       digests.emplace_back(digest);
@@ -94,7 +133,7 @@ PodFailure ReadEviction(kube::View pod, std::string_view message) {
   if (message.starts_with("Pod was rejected") || (message.starts_with("The node was low") && !names_containers))
     return {};
   PodFailure failure;
-  for (const ContainerImage& one : ReadContainerImages(pod["spec"])) {
+  for (const ContainerImage& one : ReadImagesByContainer(pod["spec"])) {
     if (names_containers && !message.contains("Container " + std::string(one.container) + " ")) continue;
     if (const auto digest = ImageDigest(one.image); !digest.empty()) failure.digests.emplace_back(digest);
   }
@@ -131,7 +170,7 @@ PodFailure ReadPodFailure(kube::View pod) {
         ended[container["name"].Str()] = why;
     });
   }
-  for (const ContainerImage& one : ReadContainerImages(pod["spec"])) {
+  for (const ContainerImage& one : ReadImagesByContainer(pod["spec"])) {
     const auto it = ended.find(one.container);
     if (it == ended.end() || ImageDigest(one.image).empty()) continue;
     failure.digests.emplace_back(ImageDigest(one.image));
@@ -150,7 +189,7 @@ std::vector<ImageRestarts> ReadRestarts(kube::View pod) {
   }
   std::vector<ImageRestarts> restarts;
   if (counts.empty()) return restarts;
-  for (const ContainerImage& one : ReadContainerImages(pod["spec"]))
+  for (const ContainerImage& one : ReadImagesByContainer(pod["spec"]))
     if (const auto it = counts.find(one.container); it != counts.end() && !ImageDigest(one.image).empty())
       restarts.push_back({std::string(ImageDigest(one.image)), it->second});
   return restarts;

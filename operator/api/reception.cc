@@ -214,8 +214,11 @@ std::optional<Reception> ReadReception(const Field& spec, const std::string& own
   Reception reception;
   if (reader.Object(quarantine["registry"], ReceptionNeed::kRequired))
     reception.quarantine = ReadRegistryAddress(quarantine["registry"], reader);
-  if (reception.quarantine.host == own_registry && reception.quarantine.prefix.empty())
+  const RegistryAddress& at = reception.quarantine;
+  if (at.prefix.empty() && (own_registry + "/").starts_with(at.host + "/"))
     reader.Refuse(quarantine["registry"]["prefix"], "is missing: name a project that nodes cannot pull from");
+  if (own_registry == at.host + "/" + at.prefix)
+    reader.Refuse(quarantine["registry"]["prefix"], "is the region's own: name a project that nodes cannot pull from");
   reception.minimum = reader.Time(quarantine["minimum"], reception.minimum);
   ReadSource(spec["source"], reader, reception);
   reception.evidence = ReadEvidencePolicy(spec["evidence"], root, reader);

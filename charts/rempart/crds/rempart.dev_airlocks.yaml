@@ -495,9 +495,21 @@ spec:
                     x-kubernetes-validations:
                     - message: cannot be changed; make another Airlock
                       rule: self == oldSelf
+                  prefix:
+                    description: A path before every repository's name, such as a Harbor project.
+                    maxLength: 253
+                    pattern: ^[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: cannot be changed; make another Airlock
+                      rule: self == oldSelf
                 required:
                 - host
                 type: object
+                x-kubernetes-validations:
+                - fieldPath: .prefix
+                  message: cannot be changed; make another Airlock
+                  rule: has(self.prefix) == has(oldSelf.prefix)
               retention:
                 description: 'Deletes old Releases and their approvals. They stay in `status.history`. See docs/airlock-operations.md#history-and-retention. Default: keep all.'
                 properties:
@@ -1070,6 +1082,9 @@ spec:
               message: is needed if the quarantine is in the region's own registry; name a project that nodes cannot pull from
               reason: FieldValueRequired
               rule: '!has(self.quarantine) || has(self.quarantine.registry.prefix) || self.quarantine.registry.host != self.registry.host'
+            - fieldPath: .quarantine.registry.prefix
+              message: is the region's own; name a project that nodes cannot pull from
+              rule: '!has(self.quarantine) || !has(self.quarantine.registry.prefix) || !has(self.registry.prefix) || self.quarantine.registry.host != self.registry.host || self.quarantine.registry.prefix != self.registry.prefix'
             - fieldPath: .sigstore
               message: is needed for keyless signatures; set trustedRoot to the content of Sigstore's trusted_root.json
               reason: FieldValueRequired

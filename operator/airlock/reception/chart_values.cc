@@ -1,12 +1,14 @@
 #include "operator/airlock/reception/chart_values.h"
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
 
+#include "operator/airlock/reception/selection.h"
 #include "operator/airlock/release/terms.h"
 #include "operator/api/images.h"
 #include "src/base/json_members.h"
@@ -22,8 +24,12 @@ constexpr std::size_t kMaxPackedSubcharts = 32 * 1024 * 1024;  // unpacked, toge
 constexpr std::size_t kMaxAllValues = 2 * 1024 * 1024;         // as JSON
 constexpr manifest::YamlLimits kValuesLimits{.max_bytes = 5 * 1024 * 1024, .max_nodes = 200'000};
 
-// A tag like 1.37 is a number in YAML.
-std::string ScalarText(const Json& value) { return value.is_number() ? value.dump() : TextOrEmpty(value); }
+// A place in the values that looks like an image.
+struct ImageInValues {
+  ValuesPath path;
+  std::string key;   // the member that holds the image's name, such as "repository"; "" if `path` is a whole reference
+  std::string name;  // as written, without a tag; "" if the values leave it to the templates
+};
 
 class ValuesReader {
  public:
@@ -119,10 +125,11 @@ void CollectImages(const Json& node, ValuesPath& path, std::vector<ImageInValues
   }
 }
 
-const Json& ValueAtPath(const Json& values, const ValuesPath& path) {
-  const Json* at = &values;
-  for (const std::string& name : path) at = &ValueAt(*at, {name.c_str()});
-  return *at;
+// Returns the digest at the end of a value, or "". Some charts leave out its "sha256:".
+std::string ReadDigest(const Json& value) {
+  static const re2::RE2 pattern("(?:.*sha256:)?([0-9a-f]{64})");
+  std::string hex;
+  return re2::RE2::FullMatch(TextOrEmpty(value), pattern, &hex) ? "sha256:" + hex : "";
 }
 
 TagInValues ReadTagAt(const ChartValues& chart, ValuesPath path, bool is_whole_reference) {
@@ -131,24 +138,62 @@ TagInValues ReadTagAt(const ChartValues& chart, ValuesPath path, bool is_whole_r
   if (is_whole_reference) text.erase(0, std::min(api::ImageName(text).size() + 1, text.size()));
   // Some charts' values are templates: "{{ .Chart.AppVersion }}".
   if (!text.empty() && !text.contains("{{")) return {text};
-  while (!path.empty() && !chart.app_versions.contains(path)) path.pop_back();
+  // A parent may keep its own values below the name of a subchart that has no appVersion.
+  while (!path.empty() && (!chart.app_versions.contains(path) || chart.app_versions.at(path).empty())) path.pop_back();
   return {chart.app_versions.at(path), true};
 }
 
+bool HasDigestPlaceholder(const std::string& text) { return text.contains("{digest}") || text.contains("{sha256}"); }
+
+// The image's own tag stands with its digest. If that is empty, the chart may have one for several images.
 TagInValues ReadMappedTag(const ChartValues& chart, const api::SourceImage& image) {
-  std::optional<ValuesPath> beside_digest;
-  for (const auto& [path, text] : image.values) {
-    const bool has_digest = text.contains("{digest}") || text.contains("{sha256}");
-    if (text.contains("{tag}") || (has_digest && text.contains("{repository}")))
-      return ReadTagAt(chart, api::SplitValuesPath(path), text.contains("{repository}"));
-    if (has_digest && !beside_digest) beside_digest = api::SplitValuesPath(path);
+  const auto pin = std::ranges::find_if(image.values, [](const auto& one) { return HasDigestPlaceholder(one.second); });
+  ValuesPath beside_digest = pin == image.values.end() ? ValuesPath(1) : api::SplitValuesPath(pin->first);
+  beside_digest.back() = "tag";
+  const bool takes_digest_as_tag =
+      std::ranges::any_of(image.values, [](const auto& one) { return one.second.ends_with("@sha256"); });
+  std::vector<TagInValues> tags;
+  for (const auto& [dotted, text] : image.values) {
+    const ValuesPath path = api::SplitValuesPath(dotted);
+    const bool has_digest = HasDigestPlaceholder(text), is_whole = text.contains("{repository}");
+    if (text.contains("{tag}") || (has_digest && is_whole) || (text == "{sha256}" && takes_digest_as_tag))
+      tags.insert(has_digest || path == beside_digest ? tags.begin() : tags.end(), ReadTagAt(chart, path, is_whole));
   }
-  ValuesPath path = beside_digest.value_or(ValuesPath(1));
-  path.back() = "tag";
-  return ReadTagAt(chart, std::move(path), false);
+  if (tags.empty()) return ReadTagAt(chart, std::move(beside_digest), false);
+  const auto stated = std::ranges::find(tags, false, &TagInValues::is_app_version);
+  return stated == tags.end() ? tags.front() : *stated;
+}
+
+TagInValues ReadMappedImage(const ChartValues& chart, const api::SourceImage& image) {
+  TagInValues found = ReadMappedTag(chart, image);
+  for (const auto& [path, text] : image.values) {
+    const Json& value = ValueAtPath(chart.values, api::SplitValuesPath(path));
+    if (found.digest.empty()) found.digest = ReadDigest(value);
+    if (found.name.empty() && text.contains("{repository}")) found.name = api::ImageName(TextView(value));
+  }
+  return found;
+}
+
+TagInValues ReadImageAt(const ChartValues& chart, const ImageInValues& place) {
+  ValuesPath path = place.path;
+  if (!place.key.empty()) path.emplace_back("tag");
+  TagInValues found = ReadTagAt(chart, path, place.key.empty());
+  const Json& node = ValueAtPath(chart.values, place.path);
+  found.digest = ReadDigest(node);
+  for (const char* key : {"digest", "sha", "tag"})
+    if (found.digest.empty()) found.digest = ReadDigest(ValueAt(node, {key}));
+  return found;
 }
 
 }  // namespace
+
+const Json& ValueAtPath(const Json& values, const ValuesPath& path) {
+  const Json* at = &values;
+  for (const std::string& name : path) at = &ValueAt(*at, {name.c_str()});
+  return *at;
+}
+
+std::string ScalarText(const Json& value) { return value.is_number() ? value.dump() : TextOrEmpty(value); }
 
 Result<Json> ParseValues(const std::string& text) {
   auto values = manifest::ParseYaml(text, manifest::YamlScalars::kKubernetes, kValuesLimits);
@@ -165,34 +210,43 @@ Result<ChartValues> ReadChartValues(const oci::ChartFiles& files) {
   return std::move(reader.read);
 }
 
-std::vector<ImageInValues> FindImagesInValues(const Json& values) {
-  std::vector<ImageInValues> found;
-  ValuesPath path;
-  CollectImages(values, path, found);
-  return found;
-}
-
 Result<TagInValues> FindTagInValues(const ChartValues& chart, const api::SourceImage& image) {
-  if (!image.values.empty()) return ReadMappedTag(chart, image);
+  if (!image.values.empty()) return ReadMappedImage(chart, image);
+  std::vector<ImageInValues> places;
+  ValuesPath path;
+  CollectImages(chart.values, path, places);
   std::optional<TagInValues> found;
-  for (ImageInValues& one : FindImagesInValues(chart.values)) {
+  for (const ImageInValues& one : places) {
     if (!("/" + one.name).ends_with("/" + image.repository) &&
         "library/" + std::string(api::ImageRepository(one.name)) != image.repository)
       continue;
-    if (!one.key.empty()) one.path.emplace_back("tag");
-    const TagInValues tag = ReadTagAt(chart, one.path, one.key.empty());
-    if (found && *found != tag)
+    const TagInValues tag = ReadImageAt(chart, one);
+    if (found && found->text != tag.text)
       return Fail(Error::Invalid(fmt::format(
           "the chart's values name {} with the tags {} and {}: set the image's `values`, as `kubectl rempart release "
           "channel` proposes them",
           image.repository, Printable(found->text, 128), Printable(tag.text, 128))));
-    found = tag;
+    if (!found || found->digest.empty()) found = tag;
   }
   if (found) return *found;
   return Fail(Error::NotFound(
       fmt::format("the chart's values do not name {}: set the image's `values`, as `kubectl rempart release channel` "
                   "proposes them",
                   image.repository)));
+}
+
+std::optional<std::string> ChooseTag(const api::SourceImage& image, const TagInValues& wanted,
+                                     const std::vector<std::string>& tags) {
+  const bool exists = std::ranges::count(tags, wanted.text) > 0;
+  if (exists && !wanted.is_app_version && image.tag_pattern.empty()) return wanted.text;
+  if (auto tag = TagOfAppVersion(image, tags, wanted.text)) return tag;
+  // An appVersion like `latest` says nothing of an image that the chart's values do not lead to.
+  const bool is_meant = image.kind == api::SourceImage::Kind::kImageByValues ||
+                        wanted.text.find_first_of("0123456789") != std::string::npos;
+  // With a tagPattern, a version's plain tag is another flavor.
+  const bool is_other_flavor =
+      wanted.is_app_version && !image.tag_pattern.empty() && api::kVersionRule.holds(wanted.text);
+  return exists && is_meant && !is_other_flavor ? std::optional(wanted.text) : std::nullopt;
 }
 
 }  // namespace rempart::reception

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,21 +27,22 @@ struct ChartValues {
 Result<ChartValues> ReadChartValues(const oci::ChartFiles& files);
 // Parses a values file. An empty one gives {}.
 Result<Json> ParseValues(const std::string& text);
-
-// A place in the values that looks like an image.
-struct ImageInValues {
-  ValuesPath path;
-  std::string key;   // the member that holds the image's name, such as "repository"; "" if `path` is a whole reference
-  std::string name;  // as written, without a tag; "" if the values leave it to the templates
-};
-std::vector<ImageInValues> FindImagesInValues(const Json& values);
+// Returns null if the values lack the path.
+const Json& ValueAtPath(const Json& values, const ValuesPath& path);
+// Returns a string or a number as text, and "" for anything else. A tag like 1.37 is a number in YAML.
+std::string ScalarText(const Json& value);
 
 struct TagInValues {
   std::string text;
   bool is_app_version = false;  // the values have no tag, so it is that of the chart which they belong to
+  std::string digest{};         // that the values pin the image to; "" for none
+  std::string name{};           // what the values have in the place of its repository; "" for nothing
   bool operator==(const TagInValues&) const = default;
 };
 // Reads it where the image's `values` say, or else where the values name its repository. Errors: kNotFound, kInvalid.
 Result<TagInValues> FindTagInValues(const ChartValues& chart, const api::SourceImage& image);
+// Returns the one of the image's `tags` that the chart means.
+std::optional<std::string> ChooseTag(const api::SourceImage& image, const TagInValues& wanted,
+                                     const std::vector<std::string>& tags);
 
 }  // namespace rempart::reception

@@ -14,6 +14,7 @@
 #include "operator/airlock/release/release_status.h"
 #include "operator/airlock/rollout/version.h"
 #include "operator/api/conditions.h"
+#include "operator/api/region_registry.h"
 #include "operator/cache/changes.h"
 #include "src/base/json_members.h"
 #include "src/base/log.h"
@@ -185,7 +186,7 @@ Json EvaluatorController::Promote(Pass& pass, const std::set<std::string>& cited
   copies.reserve(pass.images.size());
   for (const evidence::EvidenceReader& image : pass.images)
     copies.push_back({evidence::SelectTrusted(image.graph(), image.evidence(), cited), image.graph().repository});
-  const auto registry = deps_.registries.Get({pass.airlock.registry, "", pass.airlock.registry_ca});
+  const auto registry = deps_.registries.Get(api::RegionRegistryOf(pass.airlock));
   auto copied =
       registry ? oci::CopyImages(pass.quarantine, **registry, copies, {.pin = true}, stop) : Fail(registry.error());
   const std::vector<api::ReleaseImage> artifacts = pass.release.Artifacts();

@@ -96,45 +96,6 @@ Error SourceProblem(const char* reason, std::string message) {
   return {ErrorKind::kConflict, std::move(message), reason};
 }
 
-// Whether the supplier still offers the image as it was received. Uses HEAD requests only.
-Status CheckOffered(const Receiver& receiver, const api::Release& release, const api::ReleaseImage& image) {
-  // A Release that records no tag may be written by hand, for images that the supplier never had under its version.
-  const auto followed = std::ranges::find(receiver.channel.images, image.repository, &api::SourceImage::repository);
-  if (followed == receiver.channel.images.end() ||
-      (image.tag.empty() && (!followed->tag_pattern.empty() || followed->kind != api::SourceImage::Kind::kImage)))
-    return {};
-  const std::string tag = image.tag.empty() ? airlock::TagOfVersion(release.version) : image.tag;
-  const auto digest = receiver.source.ResolveTag(image.repository, tag, receiver.stop);
-  if (digest == image.digest) return {};
-  if (digest)
-    return Fail(SourceProblem(api::kTagMoved, fmt::format("the tag {}:{} has moved to {} since it was received",
-                                                          image.repository, tag, *digest)));
-  if (digest.error().kind != ErrorKind::kNotFound) return Fail(digest.error());
-  if (image.tag.empty()) return {};
-  return Fail(
-      SourceProblem(api::kWithdrawnBySupplier, fmt::format("the supplier no longer has {}:{}", image.repository, tag)));
-}
-
-bool WasPromoted(const api::Release& release) {
-  return !release.promoted_under.empty() || !release.released_into.empty();
-}
-
-// Suppliers rebuild a version with fixes under the same tag. Versions only grow, so that build is never received.
-void ReportRebuild(const Receiver& receiver, ChannelOutcome& outcome) {
-  if (receiver.state.releases.empty() || !WasPromoted(*receiver.state.releases.front())) return;
-  const api::Release& newest = *receiver.state.releases.front();
-  for (const api::ReleaseImage& image : newest.Artifacts()) {
-    const Status offered = CheckOffered(receiver, newest, image);
-    if (offered || offered.error().reason != api::kTagMoved) continue;
-    outcome.problems.push_back(
-        {newest.version, "PromotedTagMoved",
-         offered.error().message +
-             ", and the region keeps the promoted image. To get the new one, run `kubectl rempart release create` with "
-             "a version below the supplier's next one, for example 2.4.2-0.rebuild.1 for a rebuilt 2.4.1"});
-    return;
-  }
-}
-
 Result<ChartValues> ReadValuesOf(oci::Source& source, const api::SourceChannel& channel, const oci::HelmChart& chart,
                                  const std::stop_token& stop) {
   if (std::ranges::count(channel.images, api::SourceImage::Kind::kImageByValues, &api::SourceImage::kind) == 0)
@@ -147,21 +108,110 @@ Result<ChartValues> ReadValuesOf(oci::Source& source, const api::SourceChannel& 
   return values;
 }
 
-Result<std::string> FindTagByChart(oci::Source& source, const api::SourceImage& image, const ChartValues& chart,
-                                   const std::stop_token& stop) {
+// A pinned image is received by its digest, wherever its tag has moved since.
+Result<api::ReleaseImage> ResolvePinned(oci::Source& source, const api::SourceImage& image, const TagInValues& wanted,
+                                        const std::string& tag, const std::stop_token& stop) {
+  api::ReleaseImage pinned{image.name, image.repository, wanted.digest, oci::IsTag(tag) ? tag : ""};
+  if (!pinned.tag.empty() && source.ResolveTag(image.repository, tag, stop) == wanted.digest) return pinned;
+  const auto manifest = source.GetManifest(image.repository, wanted.digest, stop);
+  if (manifest) return pinned;
+  if (manifest.error().kind != ErrorKind::kNotFound) return Fail(manifest.error());
+  return Fail(
+      Error::NotFound(fmt::format("the chart pins {}, which the registry lacks: copy it there with all its platforms, "
+                                  "or override the digest in the "
+                                  "channel's chart.values",
+                                  pinned.ref())));
+}
+
+Result<api::ReleaseImage> ResolveByChart(oci::Source& source, const api::SourceImage& image, const ChartValues& chart,
+                                         const std::stop_token& stop) {
   const auto wanted = image.kind == api::SourceImage::Kind::kImageByValues
                           ? FindTagInValues(chart, image)
                           : TagInValues{chart.app_versions.at({}), true};
   const auto tags = wanted ? source.ListTags(image.repository, stop) : Fail(wanted.error());
   if (!tags) return Fail(tags.error());
-  const bool is_exact = !wanted->is_app_version && std::ranges::count(*tags, wanted->text) > 0;
-  if (is_exact && image.tag_pattern.empty()) return wanted->text;
-  if (auto tag = TagOfAppVersion(image, *tags, wanted->text)) return *std::move(tag);
-  if (is_exact) return wanted->text;
+  const auto tag = ChooseTag(image, *wanted, *tags);
+  if (!wanted->digest.empty()) return ResolvePinned(source, image, *wanted, tag.value_or(wanted->text), stop);
+  if (tag) {
+    auto digest = source.ResolveTag(image.repository, *tag, stop);
+    if (!digest) return Fail(std::move(digest).error());
+    return api::ReleaseImage{image.name, image.repository, *std::move(digest), *tag};
+  }
+  const bool has_moved = !wanted->name.empty() &&
+                         !("/" + image.repository).ends_with("/" + std::string(api::ImageRepository(wanted->name)));
   return Fail(Error::NotFound(
-      fmt::format("{} has no tag for the chart's {} \"{}\": check the image's tagFrom, or use "
-                  "`kubectl rempart release create`",
-                  image.repository, wanted->is_app_version ? "appVersion" : "value", Printable(wanted->text, 128))));
+      fmt::format("{} has no tag for the chart's {} \"{}\": {}, or use `kubectl rempart release create`",
+                  image.repository, wanted->is_app_version ? "appVersion" : "value", Printable(wanted->text, 128),
+                  has_moved ? "the chart names " + Printable(wanted->name, 256) + ", so correct the image's repository"
+                            : "check the image's tagFrom")));
+}
+
+// Reads the chart from the quarantine, which costs no pull.
+Result<bool> IsPinnedByChart(const Receiver& receiver, const api::Release& release, const api::SourceImage& followed,
+                             const std::string& digest) {
+  if (!release.chart || followed.kind != api::SourceImage::Kind::kImageByValues) return false;
+  const std::string& repository = release.chart->repository;
+  const auto manifest = receiver.quarantine.GetManifest(repository, release.chart->digest, receiver.stop);
+  const auto chart =
+      manifest ? oci::ReadHelmChart(receiver.quarantine, repository, *manifest, receiver.stop) : Fail(manifest.error());
+  const auto values =
+      chart ? ReadValuesOf(receiver.quarantine, receiver.channel, *chart, receiver.stop) : Fail(chart.error());
+  if (!values && values.error().kind == ErrorKind::kTransient) return Fail(values.error());
+  return values && FindTagInValues(*values, followed).value_or(TagInValues()).digest == digest;
+}
+
+// Whether the supplier still offers the image as it was received. Uses HEAD requests only.
+Status CheckOffered(const Receiver& receiver, const api::Release& release, const api::ReleaseImage& image) {
+  // A Release that records no tag may be written by hand, for images that the supplier never had under its version.
+  auto followed = std::ranges::find(receiver.channel.images, image.name, &api::SourceImage::name);
+  if (followed == receiver.channel.images.end() || followed->repository != image.repository)
+    followed = std::ranges::find(receiver.channel.images, image.repository, &api::SourceImage::repository);
+  if (followed == receiver.channel.images.end() ||
+      (image.tag.empty() && (!followed->tag_pattern.empty() || followed->kind != api::SourceImage::Kind::kImage)))
+    return {};
+  const std::string tag = image.tag.empty() ? airlock::TagOfVersion(release.version) : image.tag;
+  const auto digest = receiver.source.ResolveTag(image.repository, tag, receiver.stop);
+  if (digest == image.digest) return {};
+  if (!digest && digest.error().kind != ErrorKind::kNotFound) return Fail(digest.error());
+  const auto is_pinned = IsPinnedByChart(receiver, release, *followed, image.digest);
+  if (!is_pinned) return Fail(is_pinned.error());
+  if (*is_pinned) return {};
+  if (digest)
+    return Fail(SourceProblem(api::kTagMoved, fmt::format("the tag {}:{} has moved to {} since it was received",
+                                                          image.repository, tag, *digest)));
+  if (image.tag.empty()) return {};
+  return Fail(
+      SourceProblem(api::kWithdrawnBySupplier, fmt::format("the supplier no longer has {}:{}", image.repository, tag)));
+}
+
+bool WasPromoted(const api::Release& release) {
+  return !release.promoted_under.empty() || !release.released_into.empty();
+}
+
+// A revision keeps the images of its version that it does not replace, also if their tags have moved since.
+bool IsKeptByRevision(const api::Release& release, const api::ReleaseImage& image, const ChannelState& state) {
+  return std::ranges::any_of(state.releases, [&](const api::ReleasePtr& other) {
+    return airlock::WithoutRevision(other->version) == airlock::WithoutRevision(release.version) &&
+           WasPromoted(*other) && std::ranges::count(other->Artifacts(), image.ref(), &api::ReleaseImage::ref) > 0;
+  });
+}
+
+// Suppliers rebuild a version with fixes under the same tag. Versions only grow, so that build is never received.
+void ReportRebuild(const Receiver& receiver, ChannelOutcome& outcome) {
+  if (receiver.state.releases.empty() || !WasPromoted(*receiver.state.releases.front())) return;
+  const api::Release& newest = *receiver.state.releases.front();
+  for (const api::ReleaseImage& image : newest.Artifacts()) {
+    const Status offered = CheckOffered(receiver, newest, image);
+    if (offered || offered.error().reason != api::kTagMoved) continue;
+    outcome.problems.push_back(
+        {newest.version, "PromotedTagMoved",
+         fmt::format("{}, and the region keeps the promoted image. To get the new one, run `kubectl rempart release "
+                     "create {} {} --revise {}{}:{}`",
+                     offered.error().message, newest.channel, airlock::WithoutRevision(newest.version),
+                     image.is_chart() ? "--chart " : image.name + "=", image.repository,
+                     image.tag.empty() ? airlock::TagOfVersion(newest.version) : image.tag)});
+    return;
+  }
 }
 
 void AddProblem(const std::string& version, const Error& error, ChannelOutcome& outcome) {
@@ -238,10 +288,16 @@ Result<std::vector<api::ReleaseImage>> ResolveVersion(oci::Source& source, const
   std::vector<api::ReleaseImage> images;
   ChartValues values;
   for (const api::SourceImage& image : channel.images) {
-    auto tag = image.HasTagFromChart() ? FindTagByChart(source, image, values, stop) : version.tags.at(images.size());
-    auto digest = tag ? source.ResolveTag(image.repository, *tag, stop) : Fail(tag.error());
+    if (image.HasTagFromChart()) {
+      auto resolved = ResolveByChart(source, image, values, stop);
+      if (!resolved) return Fail(std::move(resolved).error());
+      images.push_back(*std::move(resolved));
+      continue;
+    }
+    const std::string& tag = version.tags.at(images.size());
+    auto digest = source.ResolveTag(image.repository, tag, stop);
     if (!digest) return Fail(std::move(digest).error());
-    images.push_back({image.name, image.repository, *digest, *std::move(tag)});
+    images.push_back({image.name, image.repository, *digest, tag});
     if (image.kind != Kind::kChart) continue;
     const auto manifest = source.GetManifest(image.repository, *digest, stop);
     const auto chart =
@@ -275,7 +331,9 @@ Status Receiver::Refresh(const api::Release& release, ChannelOutcome& outcome) c
       return Fail(
           Error::Invalid(fmt::format("{} is not a repository of this channel in spec.source", image.repository)));
   for (const api::ReleaseImage& image : release.Artifacts()) {
-    Status offered = WasPromoted(release) ? Status() : CheckOffered(*this, release, image);
+    Status offered = WasPromoted(release) || IsKeptByRevision(release, image, state)
+                         ? Status()
+                         : CheckOffered(*this, release, image);
     if (offered) continue;
     if (offered.error().reason == api::kTagMoved)
       offered.error().message +=

@@ -1,5 +1,6 @@
 #include "operator/airlock/release/membership.h"
 #include "operator/airlock/rollout/version.h"
+#include "operator/api/region_registry.h"
 
 #include <algorithm>
 #include <array>
@@ -16,8 +17,9 @@ constexpr std::array<std::string_view, api::kChildKinds> kPlainPrefixes = {"depl
 // A release may have several images of one repository. The container keeps the one of the name that it runs now, or
 // else gets the one of its own name.
 const api::ReleaseImage* MatchByRepository(const api::ContainerImage& container, const api::Release& release,
-                                           const Stores& stores) {
-  const std::string_view repository = api::ImageRepository(container.image), digest = api::ImageDigest(container.image);
+                                           const api::Airlock* airlock, const Stores& stores) {
+  const std::string_view repository = api::ReleaseRepositoryOf(container.image, airlock);
+  const std::string_view digest = api::ImageDigest(container.image);
   std::vector<const api::ReleaseImage*> images;
   for (const api::ReleaseImage& image : release.images) {
     if (image.repository != repository) continue;
@@ -60,7 +62,8 @@ const api::Airlock* AirlockFinder::Find(const api::Child& child, const api::Name
     const std::string& name = airlock->meta.key.name;
     if ((!wish.airlock.empty() && wish.airlock != name) || !namespaces.Contains(ns)) continue;
     for (const api::ContainerImage& container : child.containers)
-      if (stores_.ChannelHas(name, wish.channel, api::ImageRepository(container.image))) return airlock.get();
+      if (stores_.ChannelHas(name, wish.channel, api::ReleaseRepositoryOf(container.image, airlock.get())))
+        return airlock.get();
   }
   return nullptr;
 }
@@ -113,8 +116,9 @@ std::vector<ImageMatch> MatchImages(const api::Child& child, const api::UpdateSo
                                     const api::Release& release, const Stores& stores) {
   std::vector<ImageMatch> matches;
   if (update == nullptr) {
+    const api::AirlockPtr airlock = stores.airlocks.Get({"", release.airlock});
     for (const api::ContainerImage& container : child.containers)
-      if (const api::ReleaseImage* image = MatchByRepository(container, release, stores))
+      if (const api::ReleaseImage* image = MatchByRepository(container, release, airlock.get(), stores))
         matches.push_back({&container, image});
     return matches;
   }

@@ -30,7 +30,7 @@ api::ReleaseTerms CurrentTerms(const api::Release& release, const api::Airlock& 
   for (api::ReleaseImage image : release.images) {
     const auto source = std::ranges::find(channel->images, image.name, &api::SourceImage::name);
     if (source == channel->images.end()) continue;
-    if (image.tag.empty()) image.tag = TagOfVersion(release.version);
+    if (image.tag.empty()) image.tag = TagOfVersion(std::string(WithoutRevision(release.version)));
     for (const auto& [path, text] : source->values) terms.image_values[path] = FillImageValue(text, image);
   }
   return terms;

@@ -15,6 +15,19 @@ struct Version {
   std::string_view prerelease;  // "" for a release, which comes after all of its pre-releases
 };
 
+struct Revision {
+  std::string_view version;
+  std::uint32_t number = 0;  // 0 for the version itself
+};
+
+Revision ReadRevision(std::string_view text) {
+  const std::size_t at = text.rfind("r.");
+  if (at == std::string_view::npos || at < text.find('+') || (text[at - 1] != '+' && text[at - 1] != '.'))
+    return {text};
+  const auto number = ParseNumber<std::uint32_t>(text.substr(at + 2));
+  return number ? Revision{text.substr(0, at - 1), *number} : Revision{text};
+}
+
 // Removes and returns the text before `end`. Also removes `end`.
 std::string_view TakeUntil(std::string_view& text, char end) {
   const std::string_view head = text.substr(0, text.find(end));
@@ -56,6 +69,13 @@ std::weak_ordering ComparePrereleases(std::string_view a, std::string_view b) {
 
 }  // namespace
 
+std::string_view WithoutRevision(std::string_view version) { return ReadRevision(version).version; }
+
+std::string NextRevision(std::string_view version) {
+  const auto [plain, number] = ReadRevision(version);
+  return std::string(plain) + (plain.contains('+') ? ".r." : "+r.") + std::to_string(std::uint64_t{number} + 1);
+}
+
 std::string TagOfVersion(std::string version) {
   std::ranges::replace(version, '+', '_');
   return version;
@@ -65,7 +85,8 @@ std::weak_ordering CompareVersions(std::string_view a, std::string_view b) {
   const auto left = Read(a), right = Read(b);
   if (!left || !right) return left.has_value() <=> right.has_value();
   if (const auto order = left->numbers <=> right->numbers; order != 0) return order;
-  return ComparePrereleases(left->prerelease, right->prerelease);
+  if (const auto order = ComparePrereleases(left->prerelease, right->prerelease); order != 0) return order;
+  return ReadRevision(a).number <=> ReadRevision(b).number;
 }
 
 }  // namespace rempart::airlock

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <optional>
 
+#include "operator/cli/chart/cluster_readers.h"
 #include "src/base/json_members.h"
 #include "src/base/text.h"
 
@@ -191,32 +192,28 @@ ChartFindings FindClusterChanges(const RenderedChart& before, const RenderedChar
 }
 
 ChartFindings FindUnrendered(const RenderedChart& before, const RenderedChart& after) {
-  // Within an action, or on a line of its own in one that spans lines.
-  static const re2::RE2 lookup(R"((?m)(\{\{|\(|\||=|^|\b(if|with|range))[-\s]*lookup\b\s*[^\sa-zA-Z])",
-                               re2::RE2::Latin1);
-  static const re2::RE2 privileged(R"(kind"?\s*:.*(Role|WebhookConfiguration|AdmissionPolicy|APIService))",
-                                   re2::RE2::Latin1);
   ChartFinding network{
       "network", "Helm downloads schemas when it installs the chart, which fails in a region without internet access"};
   ChartFinding lookups{"lookup",
                        "new or changed templates read the cluster, so they can install what is not shown here"};
   ChartFinding switched_off{"", "new or changed templates with RBAC or webhooks render nothing with these values"};
+  ChartFinding unused{"", "new or changed templates would read the cluster, but not with these values"};
+  const std::set<std::string> readers = FindChangedReaders(before, after);
   for (const auto& [path, content] : after.files) {
     if (const auto old = before.files.find(path); old != before.files.end() && old->second == content) continue;
-    const bool is_template = ("/" + path).contains("/templates/");
     if (IsRemoteSchema(path, content)) network.details.push_back(path);
-    // `tpl` renders values and other files too.
-    const bool may_render = is_template || (content.contains("{{") && !path.ends_with(".md"));
-    const bool is_off = is_template && !after.rendered_files.contains(path) && ContainsPattern(content, privileged);
-    if ((may_render && ContainsPattern(content, lookup)) || (is_off && content.contains(".Capabilities")))
+    if (readers.contains(path) && !after.unused_readers.contains(path))
       lookups.details.push_back(path);
-    else if (is_off)
+    else if (IsSwitchedOff(after, path))
       switched_off.details.push_back(path);
+    else if (readers.contains(path))
+      unused.details.push_back(path);
     if (path.ends_with(".tgz")) lookups.details.push_back(path + " (a packed subchart, which was not searched)");
   }
   ChartFinding kinds{"kinds", "objects of new kinds, which may be cluster-scoped or grant permissions"};
   std::ranges::set_difference(after.unknown_kinds, before.unknown_kinds, std::back_inserter(kinds.details));
-  ChartFindings findings{std::move(network), std::move(lookups), std::move(kinds), std::move(switched_off)};
+  ChartFindings findings{std::move(network), std::move(lookups), std::move(kinds), std::move(switched_off),
+                         std::move(unused)};
   std::erase_if(findings, [](const ChartFinding& one) { return one.details.empty(); });
   if (!after.upgrade_failure.empty())
     findings.insert(findings.begin(),

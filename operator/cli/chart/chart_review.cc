@@ -6,10 +6,9 @@
 #include <cctype>
 
 #include "operator/cli/chart/chart_changes.h"
+#include "operator/cli/chart/chart_images.h"
 #include "operator/cli/chart/chart_permissions.h"
 #include "operator/cli/chart/chart_upgrade.h"
-#include "operator/cli/fix/image_name.h"
-#include "operator/cli/fix/image_uses.h"
 #include "operator/cli/manifests/judged_objects.h"
 #include "src/base/json_members.h"
 #include "src/base/printable.h"
@@ -32,9 +31,11 @@ std::string SafeName(const std::string& name) {
   return safe == name ? safe : safe + "-" + crypto::Sha256Hex(name).substr(0, 12);
 }
 
-// Returns each violation as a line, by rule.
-std::map<std::string, std::set<std::string>> FindViolations(const RenderedChart& chart, const Judge& evaluate) {
-  std::map<std::string, std::set<std::string>> found;
+using ViolationsByRule = std::map<std::string, std::set<std::string>>;  // each as a line
+
+// `ns` takes the place of the namespace that the chart was rendered for.
+ViolationsByRule FindViolations(const RenderedChart& chart, const Judge& evaluate, const std::string& ns) {
+  ViolationsByRule found;
   for (const auto& [key, forms] : chart.objects) {
     const auto add = [&, &object_key = key](const std::string& prefix, const Json& part) {
       // The images come from the release, and not from the review's values.
@@ -45,62 +46,40 @@ std::map<std::string, std::set<std::string>> FindViolations(const RenderedChart&
     };
     for (Json object : forms) {
       if (IsTestHook(object)) continue;
-      if (!key.ns.empty()) ObjectAt(object, "metadata")["namespace"] = key.ns;
+      if (!key.ns.empty()) ObjectAt(object, "metadata")["namespace"] = key.ns == kReviewNamespace ? ns : key.ns;
       ForEachJudged(std::move(object), add);
     }
   }
   return found;
 }
 
-ChartFindings FindNewViolations(const RenderedChart& before, const RenderedChart& after, const Judge& evaluate) {
+// Returns the violations that the exceptions of a namespace waive, with these namespaces.
+std::map<std::string, std::vector<std::string>> FindWaived(const ChartComparison& charts, const ViolationsByRule& all,
+                                                           const Judge& evaluate) {
+  std::map<std::string, std::vector<std::string>> waived;
+  for (const std::string& ns : charts.excepted_namespaces) {
+    ViolationsByRule left = FindViolations(charts.after, evaluate, ns);
+    for (const auto& [rule, lines] : all)
+      if (left[rule].empty()) waived[rule].push_back(ns);
+  }
+  return waived;
+}
+
+ChartFindings FindNewViolations(const RenderedChart& before, const ChartComparison& charts, const Judge& evaluate) {
   ChartFindings findings;
   if (!evaluate) return findings;
-  auto old = FindViolations(before, evaluate);
-  for (const auto& [rule, lines] : FindViolations(after, evaluate)) {
+  ViolationsByRule old = FindViolations(before, evaluate, kReviewNamespace);
+  const ViolationsByRule now = FindViolations(charts.after, evaluate, kReviewNamespace);
+  const auto waived = FindWaived(charts, now, evaluate);
+  for (const auto& [rule, lines] : now) {
     ChartFinding finding{rule, "Enforce mode denies this"};
+    if (const auto where = waived.find(rule); where != waived.end())
+      finding = {"", fmt::format("{}: an exception allows this in {}; Enforce mode denies it in other namespaces", rule,
+                                 fmt::join(where->second, ", "))};
     std::ranges::set_difference(lines, old[rule], std::back_inserter(finding.details));
     if (!finding.details.empty()) findings.push_back(std::move(finding));
   }
   return findings;
-}
-
-ChartFindings FindUnreleasedImages(const RenderedChart& chart, const std::vector<std::string>& repositories) {
-  std::map<std::string, std::set<std::string>> users;
-  for (const auto& [key, forms] : chart.objects) {
-    if (key.kind == "Secret" || IsTestHook(forms.front())) continue;
-    for (const ImageUse& use : FindImageUses(forms.back())) {
-      const std::string path = ParseImage(use.image).Path();
-      const auto has_it = [&](const std::string& repository) { return path.ends_with("/" + repository); };
-      if (use.kind != ImageUse::Kind::kMention && std::ranges::none_of(repositories, has_it))
-        users[use.image].insert(key.Name());
-    }
-  }
-  ChartFindings findings;
-  for (const auto& [image, names] : users)
-    findings.push_back({"", fmt::format("{} in {}", image, fmt::join(names, ", "))});
-  return findings;
-}
-
-// A new version of a chart may read an image from other values.
-ChartFindings FindUnmappedImages(const ChartComparison& charts) {
-  std::set<std::string> lines;
-  for (const auto& [key, forms] : charts.after.objects) {
-    if (key.kind == "Secret" || IsTestHook(forms.front())) continue;
-    for (const ImageUse& use : FindImageUses(forms.back())) {
-      const ImageName name = ParseImage(use.image);
-      const auto is_its = [&](const api::ReleaseImage& one) { return name.Path().ends_with("/" + one.repository); };
-      const auto is_set = [&](const api::ReleaseImage& one) {
-        return name.Path() == charts.registry + "/" + one.repository && name.digest == one.digest;
-      };
-      if (use.kind != ImageUse::Kind::kMention && std::ranges::any_of(charts.mapped_images, is_its) &&
-          std::ranges::none_of(charts.mapped_images, is_set))
-        lines.insert(fmt::format("{} in {}", use.image, key.Name()));
-    }
-  }
-  if (lines.empty()) return {};
-  return {{"images",
-           "the channel's `values` do not set these to the release's: run `kubectl rempart release channel` again",
-           {lines.begin(), lines.end()}}};
 }
 
 std::string DescribeFinding(const ChartFinding& finding, bool all) {
@@ -145,9 +124,11 @@ Result<ChartReview> ReviewChart(const ChartComparison& charts, const std::vector
   if (!permissions) return Fail(std::move(permissions).error());
   ChartReview review{{{"New permissions", *std::move(permissions)},
                       {"Objects outside the namespace", FindClusterChanges(accepted, after)},
-                      {"New violations", FindNewViolations(accepted, after, evaluate)},
-                      {"Images missing from the release", FindUnreleasedImages(after, repositories)},
+                      {"New violations", FindNewViolations(accepted, charts, evaluate)},
+                      {"Images missing from the release", FindUnreleasedImages(charts, repositories)},
                       {"Images that the values do not set", FindUnmappedImages(charts)},
+                      {"Images that differ from the chart's", FindReplacedImages(charts)},
+                      {"Tags that move", FindLatestTags(charts)},
                       {"Not shown by rendering", FindUnrendered(before, after)},
                       {"Helm fails at or skips", FindUpgradeObstacles(before, after)},
                       {"Deleted by a rollback", FindDeletedByRollback(before, after)},

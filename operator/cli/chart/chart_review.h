@@ -8,6 +8,7 @@
 #include "operator/api/airlock.h"
 #include "operator/cli/chart/chart_finding.h"
 #include "operator/cli/chart/rendered_chart.h"
+#include "operator/cli/chart/rendered_images.h"
 #include "operator/cli/manifests/check.h"
 
 namespace rempart::cli {
@@ -25,13 +26,20 @@ struct ChartReview {
   std::string Describe(bool all) const;
 };
 
+// A release's images, if its channel maps them to the chart's values.
+struct MappedImages {
+  std::vector<api::ReleaseImage> images{};
+  ImagesByPlace named{};  // what the chart renders without them; empty if it needs them
+};
+
 struct ChartComparison {
   const RenderedChart &before, &after;
   // False if `before` may have objects that nobody approved. Then nothing in it counts as accepted.
   bool before_was_approved = true;
-  // The release's images that the channel maps to values, and their registry.
-  std::vector<api::ReleaseImage> mapped_images{};
+  MappedImages mapped{}, mapped_before{};
   std::string registry{};
+  std::vector<std::string> region_digests{};       // the region's spec.images.released
+  std::vector<std::string> excepted_namespaces{};  // of the airlock's waves, with an exception to a rule
 };
 
 // `before` is empty for a first chart. `repositories` are those of the release's images. `evaluate` may be empty.

@@ -5,40 +5,26 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
+#include <optional>
 #include <utility>
 
 #include "operator/airlock/reception/chart_values.h"
 #include "operator/airlock/release/terms.h"
 #include "operator/api/airlock.h"
 #include "operator/cli/chart/chart_changes.h"
-#include "operator/cli/fix/image_name.h"
-#include "operator/cli/fix/image_uses.h"
+#include "operator/cli/chart/image_forms.h"
+#include "operator/cli/chart/unmapped_advice.h"
 #include "src/base/json_members.h"
+#include "src/base/text.h"
 
 namespace rempart::cli {
 namespace {
 
-using reception::ImageInValues;
-using TextsByPath = std::map<std::string, std::string>;
-using ImagesByPlace = std::map<std::string, std::string>;  // "Deployment/web spec.…containers[0].image"
-
 constexpr const char* kProbeRegistry = "registry.rempart.example:5000";
-constexpr std::size_t kMaxProbes = 400;
+constexpr std::size_t kMaxRenders = 400;
 
-std::string ProbeDigest() { return "sha256:" + std::string(32, 'a') + std::string(32, '0'); }
-
-// A mention, such as a flag of an operator, is an image to run only if a value sets it.
-ImagesByPlace RenderedImages(const RenderedChart& chart, bool with_mentions) {
-  ImagesByPlace images;
-  for (const auto& [key, forms] : chart.objects) {
-    if (key.kind == "Secret" || IsTestHook(forms.front())) continue;
-    for (const ImageUse& use : FindImageUses(forms.front()))
-      if (with_mentions || use.kind != ImageUse::Kind::kMention)
-        images[fmt::format("{} {}", key.Name(), use.field)] = use.image;
-  }
-  return images;
-}
+// Each image has its own, so that a value which two images share is noticed.
+std::string ProbeDigest(std::size_t image) { return fmt::format("sha256:{}{:032}", std::string(32, 'a'), image); }
 
 // Charts copy the tag into labels, which take neither an @ nor 64 digits.
 // NOLINTNEXTLINE(misc-no-recursion): the manifest reader bounds the depth
@@ -51,118 +37,196 @@ bool HasDigestInLabel(const Json& value) {
   return std::ranges::any_of(labels, is_invalid) || std::ranges::any_of(value, HasDigestInLabel);
 }
 
-std::string JoinValuesPath(const reception::ValuesPath& path) {
-  std::string text;
-  for (std::string name : path) {
-    re2::RE2::GlobalReplace(&name, R"(\.)", R"(\\.)");
-    text += (text.empty() ? "" : ".") + name;
-  }
-  return text;
+bool HasProbeName(const std::string& rendered, const ImageName& upstream) {
+  const std::string name = std::string(kProbeRegistry) + "/" + upstream.repository;
+  return rendered == name || rendered.starts_with(name + ":") || rendered.starts_with(name + "@");
 }
 
-// The ways in which charts take an image. A value of its own for the digest comes first: charts also use the tag as a
-// version.
-std::vector<TextsByPath> FormsOf(const ImageInValues& place, bool has_registry) {
-  const std::string at = JoinValuesPath(place.path);
-  if (place.key.empty()) return {{{at, "{registry}/{repository}:{tag}@{digest}"}}};
-  const std::string below = at.empty() ? "" : at + ".";
-  const std::string key = below + place.key, tag = below + "tag";
-  std::vector<std::pair<std::string, TextsByPath>> names{
-      {key, {{key, "{registry}/{repository}"}}}, {key, {{below + "registry", "{registry}"}, {key, "{repository}"}}}};
-  if (has_registry) std::swap(names.front(), names.back());
-  if (place.key != "repository")
-    names.push_back({below + "repository", {{below + "repository", "{registry}/{repository}"}}});
-  std::vector<TextsByPath> forms;
-  for (const auto& [name_path, name] : names) {
-    for (TextsByPath form :
-         {TextsByPath{{tag, "{tag}"}, {below + "digest", "{digest}"}},
-          TextsByPath{{tag, "{tag}"}, {below + "sha", "{sha256}"}},
-          TextsByPath{{tag, "{tag}"}, {below + "sha", "{digest}"}}, TextsByPath{{tag, "{tag}@{digest}"}},
-          TextsByPath{{tag, "{sha256}"}, {name_path, name.at(name_path) + "@sha256"}}}) {
-      form.insert(name.begin(), name.end());
-      forms.push_back(std::move(form));
-    }
-  }
-  return forms;
+bool IsNamedImage(const TracedValue& value) {
+  return LowerAscii(value.Path()).contains("image") || value.part == ImagePart::kName;
 }
 
 class ImageMapper {
  public:
-  ImageMapper(HelmInput input, const RunHelm& run_helm, reception::ChartValues chart, ImageMapping& mapping)
-      : input_(std::move(input)), run_helm_(run_helm), chart_(std::move(chart)), mapping_(mapping) {}
+  // `files` must outlive this object.
+  ImageMapper(HelmInput input, const RunHelm& run_helm, const oci::ChartFiles& files, reception::ChartValues chart,
+              ImageMapping& mapping)
+      : input_(std::move(input)),
+        run_helm_(run_helm),
+        files_(files),
+        chart_(std::move(chart)),
+        mapping_(mapping),
+        checks_schema_(
+            std::ranges::none_of(files, [](const auto& one) { return IsRemoteSchema(one.first, one.second); })) {}
 
-  Status Run(bool checks_schema) {
-    const auto rendered = Render({}, false);
-    if (!rendered) return Fail(rendered.error());
-    defaults_ = RenderedImages(*rendered, true);
-    std::set<std::string> upstream;
-    for (const auto& [place, image] : defaults_) upstream.insert(image);
-    for (const ImageInValues& place : reception::FindImagesInValues(chart_.values))
-      for (const std::string& image : upstream)
-        if (place.name.empty() || ("/" + ParseImage(image).Path()).ends_with("/" + place.name) ||
-            ParseImage(image).Path() == ParseImage(place.name).Path())
-          TryPlace(place, image);
-    return Check(checks_schema);
+  Status Run() {
+    const auto installed = Render(Json::object(), checks_schema_);
+    if (!installed) return Fail(installed.error());
+    defaults_ = current_ = FindRenderedImages(*installed);
+    MapAll();
+    // A migration may run only in an upgrade. Some charts render none without their Secret.
+    input_.flags.emplace_back("--is-upgrade");
+    const auto upgraded = RenderImages(Json::object());
+    const auto is_known = [&](const auto& one) { return ImageAt(defaults_, one.first) == one.second.image; };
+    if (upgraded && !std::ranges::all_of(*upgraded, is_known)) {
+      defaults_ = *upgraded;
+      current_ = RenderImages(airlock::NestImageValues(accepted_, kProbeRegistry)).value_or(ImagesByPlace());
+      MapAll();
+    }
+    for (MappedImage& one : mapping_.images) MakeTagReadable(one);
+    return {};
   }
 
  private:
-  Result<RenderedChart> Render(const TextsByPath& values, bool checks_schema) const {
+  enum class Outcome : std::uint8_t { kOtherName, kNotPinned, kAccepted };
+
+  Result<RenderedChart> Render(const Json& values, bool checks_schema) {
+    if (++renders_ > kMaxRenders) return Fail(Error::Invalid("the chart was rendered too often"));
     HelmInput input = input_;
-    input.values = {CompactJson(mapping_.values), CompactJson(airlock::NestImageValues(values, kProbeRegistry))};
+    input.values = {CompactJson(mapping_.values), CompactJson(values)};
     if (!checks_schema) input.flags.emplace_back("--skip-schema-validation");
     return RenderInstall(std::move(input), run_helm_);
   }
 
-  static TextsByPath Filled(TextsByPath form, const ImageName& upstream) {
-    for (auto& [path, text] : form)
-      text = airlock::FillImageValue(
-          text, {"", upstream.repository, ProbeDigest(), upstream.tag.empty() ? "latest" : upstream.tag});
-    return form;
+  Result<ImagesByPlace> RenderImages(const Json& values) {
+    const auto rendered = Render(values, false);
+    if (!rendered) return Fail(rendered.error());
+    return FindRenderedImages(*rendered);
   }
 
-  static bool IsProbe(const std::string& rendered, const ImageName& upstream) {
-    const ImageName name = ParseImage(rendered);
-    return IsImageReference(rendered) && name.registry == kProbeRegistry && name.repository == upstream.repository &&
-           name.digest == ProbeDigest();
+  // Returns the size of the mapping for an image that it lacks.
+  std::size_t IndexOf(const std::string& image) const {
+    const auto is_same = [name = ParseImage(image).ToString()](const MappedImage& one) {
+      return ParseImage(one.upstream).ToString() == name;
+    };
+    return static_cast<std::size_t>(std::ranges::find_if(mapping_.images, is_same) - mapping_.images.begin());
   }
 
-  void TryPlace(const ImageInValues& place, const std::string& image) {
+  bool IsPinned(const ImagesByPlace& images, const std::string& place) const {
+    const std::string rendered = ImageAt(images, place), upstream = ImageAt(defaults_, place);
+    return IsImageReference(rendered) && HasProbeName(rendered, ParseImage(upstream)) &&
+           ParseImage(rendered).digest == ProbeDigest(IndexOf(upstream));
+  }
+
+  void MapAll() {
+    ValueTracer tracer(chart_.values, files_, defaults_, [this](const TextsByPath& marks) {
+      auto images = RenderImages(airlock::NestImageValues(marks, ""));
+      return images ? std::optional(*std::move(images)) : std::nullopt;
+    });
+    // A mention, such as in an operator's configuration, is an image to run only if a value sets it.
+    for (const bool runs : {true, false})
+      for (const auto& [place, one] : defaults_) {
+        const ImageName upstream = ParseImage(one.image);
+        const bool is_candidate =
+            runs ? IsImageReference(one.image)
+                 : std::ranges::any_of(tracer.Stated(place), IsNamedImage) && upstream.ToString() != upstream.Path();
+        if (one.runs == runs && is_candidate && !IsPinned(current_, place))
+          MapPlace(place, {tracer, chart_.values, place, upstream});
+      }
+    for (const auto& [place, one] : defaults_)
+      if (one.runs && !IsPinned(current_, place)) AddUnmapped(one);
+  }
+
+  void MapPlace(const std::string& place, const ImageForms& forms) {
+    const auto try_name = [&](const TextsByPath& name) {
+      for (const bool widely : {false, true})
+        for (const TextsByPath& form : forms.Pins(name, widely))
+          if (const Outcome outcome = TryForm(place, form); outcome != Outcome::kNotPinned)
+            return outcome == Outcome::kAccepted;
+      return false;
+    };
+    if (std::ranges::none_of(forms.Names(false), try_name)) (void)std::ranges::any_of(forms.Names(true), try_name);
+  }
+
+  // Renders the form together with all that were accepted.
+  Outcome TryForm(const std::string& place, const TextsByPath& form) {
+    const std::string image = ImageAt(defaults_, place);
     const ImageName upstream = ParseImage(image);
-    const bool has_host = place.name.starts_with(upstream.registry + "/");
-    for (const TextsByPath& form : FormsOf(place, !has_host)) {
-      if (++probes_ > kMaxProbes) return;
-      const auto rendered = Render(Filled(form, upstream), false);
-      if (!rendered) continue;
-      const ImagesByPlace images = RenderedImages(*rendered, true);
-      if (images == defaults_ && place.key == "repository") return;  // these values switch the image off
-      const auto is_set = [&](const auto& one) { return WasAt(one.first) == image && IsProbe(one.second, upstream); };
-      const auto is_other = [&](const auto& one) { return WasAt(one.first) != one.second && !is_set(one); };
-      if (std::ranges::none_of(images, is_set) || std::ranges::any_of(RenderedImages(*rendered, false), is_other) ||
-          std::ranges::any_of(rendered->objects, [](const auto& one) { return HasDigestInLabel(one.second.front()); }))
-        continue;
-      return Add(form, image);
+    const api::ReleaseImage probe{"", upstream.repository, ProbeDigest(IndexOf(image)),
+                                  upstream.tag.empty() ? "latest" : upstream.tag};
+    TextsByPath values = accepted_;
+    for (const auto& [path, text] : form) {
+      const std::string filled = airlock::FillImageValue(text, probe);
+      if (values.emplace(path, filled).first->second != filled) return Outcome::kNotPinned;
     }
+    const auto rendered = Render(airlock::NestImageValues(values, kProbeRegistry), checks_schema_);
+    if (!rendered) {
+      failures_.emplace(image, rendered.error().message);
+      return Outcome::kNotPinned;
+    }
+    ImagesByPlace images = FindRenderedImages(*rendered);
+    if (const std::string now = ImageAt(images, place); !now.empty() && !HasProbeName(now, upstream))
+      return Outcome::kOtherName;
+    if (!IsPinned(images, place) || !KeepsOthers(images) ||
+        std::ranges::any_of(rendered->objects, [](const auto& one) { return HasDigestInLabel(one.second.front()); }))
+      return Outcome::kNotPinned;
+    accepted_ = std::move(values);
+    current_ = std::move(images);
+    if (IndexOf(image) == mapping_.images.size())
+      mapping_.images.push_back({{.name = NameFor(upstream.repository),
+                                  .repository = upstream.repository,
+                                  .kind = api::SourceImage::Kind::kImageByValues},
+                                 image});
+    mapping_.images[IndexOf(image)].image.values.insert(form.begin(), form.end());
+    return Outcome::kAccepted;
   }
 
-  std::string WasAt(const std::string& place) const {
-    const auto it = defaults_.find(place);
-    return it == defaults_.end() ? "" : it->second;
+  // Images may share their registry's value, or their repository's, but no digest.
+  bool KeepsOthers(const ImagesByPlace& images) const {
+    return std::ranges::all_of(defaults_, [&](const auto& one) {
+      const std::string& place = one.first;
+      const std::string before = ImageAt(current_, place), now = ImageAt(images, place);
+      if (now == before || IsPinned(images, place)) return true;
+      if (IsPinned(current_, place)) return false;
+      return !one.second.runs || (HasProbeName(now, ParseImage(one.second.image)) && IsImageReference(now) &&
+                                  ParseImage(now).digest == ParseImage(before).digest);
+    });
   }
 
-  void Add(const TextsByPath& form, const std::string& image) {
-    const ImageName upstream = ParseImage(image);
-    auto known = std::ranges::find(mapping_.images, image, &MappedImage::upstream);
-    if (known != mapping_.images.end()) return known->image.values.insert(form.begin(), form.end());
-    api::SourceImage source{.name = NameFor(upstream.repository), .repository = upstream.repository, .values = form};
+  void AddUnmapped(const RenderedImage& one) {
+    const std::string digest = ParseImage(one.image).digest;
+    if (!digest.empty() && CompactJson(mapping_.values).contains(digest)) return;  // the given values pin it
+    UnmappedImage& unmapped = mapping_.unmapped[one.image];
+    if (std::ranges::count(unmapped.objects, one.object) == 0) unmapped.objects.push_back(one.object);
+    if (!unmapped.advice.empty()) return;
+    const UnmappedAdviser adviser{chart_.values, files_, defaults_,
+                                  [this](const Json& more) { return RenderImages(more); }};
+    unmapped.advice = IsImageReference(one.image)
+                          ? adviser.Advise(one.image)
+                          : std::vector<std::string>{"That is no image: give its name with --values"};
+    if (const auto failure = failures_.find(one.image); failure != failures_.end())
+      unmapped.advice.insert(unmapped.advice.begin(), "With a digest, the chart fails: " + failure->second);
+  }
+
+  // The receiver renders nothing, so it must find in the values the tag that the chart renders.
+  void MakeTagReadable(MappedImage& one) {
+    const ImageName upstream = ParseImage(one.upstream);
+    const std::string tag = upstream.tag.empty() ? "latest" : upstream.tag;
+    const auto stated = reception::FindTagInValues(chart_, one.image).value_or(reception::TagInValues());
+    if (upstream.digest.empty() && tag == "latest")
+      mapping_.warnings.push_back(one.upstream +
+                                  " has the tag latest, so each release gets the image that has it then");
+    if (!stated.digest.empty()) return;
     // The chart may add a flavor to the version: 31.0.6-apache.
-    const std::string version = reception::FindTagInValues(chart_, source).value_or(reception::TagInValues()).text;
-    const std::string bare = version.substr(version.starts_with('v') ? 1 : 0);
-    if (const std::size_t at = upstream.tag.find(bare); !bare.empty() && at != std::string::npos) {
-      const std::string prefix = upstream.tag.substr(0, at), suffix = upstream.tag.substr(at + bare.size());
+    const std::string bare = stated.text.substr(stated.text.starts_with('v') ? 1 : 0);
+    if (const std::size_t at = tag.find(bare); !bare.empty() && at != std::string::npos) {
+      const std::string prefix = tag.substr(0, at), suffix = tag.substr(at + bare.size());
       if (!suffix.empty() || (!prefix.empty() && prefix != "v"))
-        source.tag_pattern = re2::RE2::QuoteMeta(prefix) + R"((\d+(?:\.\d+)*))" + re2::RE2::QuoteMeta(suffix);
+        one.image.tag_pattern = re2::RE2::QuoteMeta(prefix) + R"((\d+(?:\.\d+)*))" + re2::RE2::QuoteMeta(suffix);
     }
-    mapping_.images.push_back({std::move(source), image});
+    if (reception::ChooseTag(one.image, stated, {tag}) == tag) return;
+    one.image.tag_pattern.clear();
+    const auto at =
+        std::ranges::find_if(one.image.values, [](const auto& value) { return value.second.contains("{tag}"); });
+    if (at == one.image.values.end())
+      return mapping_.warnings.push_back("the values do not have the tag of " + one.upstream +
+                                         ", so give it to `kubectl rempart release create`");
+    const std::string text = at->second.contains("{registry}")     ? upstream.Path() + ":" + tag
+                             : at->second.contains("{repository}") ? upstream.repository + ":" + tag
+                                                                   : tag;
+    airlock::MergeValues(mapping_.values, airlock::NestImageValues({{at->first, text}}, ""));
+    mapping_.warnings.push_back(fmt::format(
+        "only the templates have the tag of {}, so chart.values sets {}: keep it up to date", one.upstream, at->first));
   }
 
   std::string NameFor(const std::string& repository) const {
@@ -177,24 +241,16 @@ class ImageMapper {
     return name;
   }
 
-  // All images together, and against the chart's schema.
-  Status Check(bool checks_schema) {
-    TextsByPath all;
-    for (const MappedImage& one : mapping_.images) all.merge(Filled(one.image.values, ParseImage(one.upstream)));
-    const auto rendered = Render(all, checks_schema);
-    if (!rendered) return Fail(Error(rendered.error()).While("render the chart with the proposed values"));
-    for (const auto& [place, image] : RenderedImages(*rendered, false))
-      if (ParseImage(image).digest != ProbeDigest())
-        mapping_.unmapped.push_back(fmt::format("{} in {}", image, place.substr(0, place.find(' '))));
-    return {};
-  }
-
-  const HelmInput input_;
+  HelmInput input_;
   const RunHelm& run_helm_;
+  const oci::ChartFiles& files_;
   const reception::ChartValues chart_;
   ImageMapping& mapping_;
-  ImagesByPlace defaults_;
-  std::size_t probes_ = 0;
+  const bool checks_schema_;
+  ImagesByPlace defaults_, current_;             // without any form, and with the accepted ones
+  TextsByPath accepted_;                         // filled in
+  std::map<std::string, std::string> failures_;  // the first error of a form, by image
+  std::size_t renders_ = 0;
 };
 
 }  // namespace
@@ -214,9 +270,7 @@ Result<ImageMapping> MapImages(HelmInput input, const RunHelm& run_helm) {
     airlock::MergeValues(mapping.values, {{"global", {{"security", {{"allowInsecureImages", true}}}}}});
   airlock::MergeValues(chart->values, mapping.values);
   if (input.release_name.empty()) input.release_name = chart->name;
-  const bool checks_schema =
-      std::ranges::none_of(*files, [](const auto& one) { return IsRemoteSchema(one.first, one.second); });
-  if (auto done = ImageMapper(std::move(input), run_helm, *std::move(chart), mapping).Run(checks_schema); !done)
+  if (auto done = ImageMapper(std::move(input), run_helm, *files, *std::move(chart), mapping).Run(); !done)
     return Fail(std::move(done).error());
   return mapping;
 }

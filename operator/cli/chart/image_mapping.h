@@ -1,6 +1,7 @@
 // Finds where a chart's images stand in its values, and checks each place by rendering. Blocks; any thread.
 #pragma once
 
+#include <map>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -15,11 +16,18 @@ struct MappedImage {
   std::string upstream;  // as the chart renders it by default: "quay.io/prometheus/prometheus:v3.5.0"
 };
 
+struct UnmappedImage {
+  std::vector<std::string> objects;
+  std::vector<std::string> advice;
+};
+
+// All text in it is the supplier's.
 struct ImageMapping {
   std::string chart_name;
-  Json values = Json::object();  // the given ones, and what the chart needs to accept another registry
+  Json values = Json::object();  // the given ones, and what the chart and the receiver need
   std::vector<MappedImage> images{};
-  std::vector<std::string> unmapped{};  // images that no value was found for; the supplier's text
+  std::map<std::string, UnmappedImage> unmapped{};  // images that no value was found for
+  std::vector<std::string> warnings{};
 };
 
 // `input.values` decide which images the chart uses. Errors: kInvalid; helm's.

@@ -97,6 +97,17 @@ Result<RenderedChart> RenderInstall(HelmInput input, const RunHelm& run_helm) {
   return chart;
 }
 
+Result<RenderedChart> RenderInstallAndUpgrade(HelmInput input, const RunHelm& run_helm) {
+  input.flags.insert(input.flags.end(), {"--include-crds", "--skip-schema-validation"});
+  auto chart = RenderInstall(input, run_helm);
+  if (!chart) return chart;
+  input.flags.insert(input.flags.end(), {"--namespace", kReviewNamespace, "--is-upgrade"});
+  const auto output = run_helm(input);
+  if (auto added = output ? AddRendered(*output, *chart) : Fail(output.error()); !added)
+    chart->upgrade_failure = added.error().message;
+  return chart;
+}
+
 Result<RenderedChart> RenderChart(HelmInput input, const RunHelm& run_helm) {
   auto files = oci::ReadChartArchive(input.archive);
   if (!files) return Fail(std::move(files).error());

@@ -47,6 +47,7 @@ struct RenderedChart {
   std::set<std::string> rendered_files;
   std::set<ChartObjectKey> in_crds_folder;  // Helm installs them once, and never upgrades or deletes them
   std::string upgrade_failure;              // why it renders only as an install; "" if it renders as both
+  std::set<std::string> unused_readers;     // see FindUnusedReaders
 };
 
 // Errors: kInvalid for a chart that is too large or damaged; helm's.
@@ -54,6 +55,9 @@ Result<RenderedChart> RenderChart(HelmInput input, const RunHelm& run_helm);
 
 // Renders it once, as an install. `files` stays empty.
 Result<RenderedChart> RenderInstall(HelmInput input, const RunHelm& run_helm);
+
+// Renders it once as each, like RenderChart. `files` and `random_fields` stay empty.
+Result<RenderedChart> RenderInstallAndUpgrade(HelmInput input, const RunHelm& run_helm);
 
 // Adds the objects of helm's output. Pure.
 Status AddRendered(const std::string& output, RenderedChart& chart);

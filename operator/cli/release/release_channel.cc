@@ -78,13 +78,12 @@ CommandResult ProposeChannel(const ReleaseArguments& arguments, const ReleaseDep
   for (const MappedImage& one : mapping->images)
     result.error +=
         fmt::format("{}  {}\n", Printable(one.image.name, kMaxChannelText), Printable(one.upstream, kMaxChannelText));
-  for (const std::string& one : mapping->unmapped)
-    result.error += "error: no value was found that sets " + Printable(one, kMaxChannelText) + "\n";
-  if (!mapping->unmapped.empty())
-    result.error +=
-        "Switch those images off with --values, write their `values` by hand unless they stand in a list, or add their "
-        "digests to "
-        "the region's spec.images.released\n";
+  for (const std::string& one : mapping->warnings) result.error += "warning: " + Printable(one, kMaxChannelText) + "\n";
+  for (const auto& [image, one] : mapping->unmapped) {
+    result.error += "error: no value was found that sets " +
+                    Printable(fmt::format("{} in {}", image, fmt::join(one.objects, ", ")), kMaxChannelText) + "\n";
+    for (const std::string& line : one.advice) result.error += "  " + Printable(line, 4 * kMaxChannelText) + "\n";
+  }
   if (mapping->images.empty() && mapping->unmapped.empty())
     return Refused("with these values, the chart uses no image");
   result.exit_code = mapping->unmapped.empty() ? 0 : 1;

@@ -6,8 +6,10 @@
 #include <filesystem>
 
 #include "operator/airlock/release/terms.h"
+#include "operator/api/region_registry.h"
 #include "operator/cli/chart/chart_review.h"
 #include "operator/cli/chart/chart_upgrade.h"
+#include "operator/cli/chart/cluster_readers.h"
 #include "operator/cli/release/approved_render.h"
 #include "operator/cli/release/release_evidence.h"
 #include "src/base/json_members.h"
@@ -88,7 +90,7 @@ Result<std::string> FetchChart(const api::ReleaseImage& ref, const api::Airlock&
     const auto registry = deps.open_registry(address);
     return registry ? ReadChartFrom({registry->get(), arguments.charts}, ref) : Fail(registry.error());
   };
-  const api::RegistryAddress own{airlock.registry, "", airlock.registry_ca};
+  const api::RegistryAddress own = api::RegionRegistryOf(airlock);
   auto archive = fetch(airlock.reception ? airlock.reception->quarantine : own);
   // The quarantine may have been cleaned up.
   if (auto promoted = !archive && airlock.reception ? fetch(own) : archive) return promoted;
@@ -99,6 +101,12 @@ struct ReviewedChart {
   std::string text;
   std::set<std::string> names{};  // to accept
   Json record = Json::object();   // what it was compared with, and how it was rendered
+};
+
+struct RenderedRelease {
+  RenderedChart chart;
+  MappedImages mapped;
+  HelmInput input;  // without its archive
 };
 
 // One review. Everything that it refers to must outlive it.
@@ -117,22 +125,22 @@ class ChartReviewer {
     const auto files = ReadValuesFiles(arguments_.values), earlier_files = ReadValuesFiles(arguments_.previous_values);
     if (!files || !earlier_files) return Fail((files ? earlier_files : files).error());
     const RenderSettings settings = SettingsWith(*files);
-    const auto after = Render(chart, terms_, settings);
+    auto after = Render(subject_.release, terms_, settings);
     if (running_ == nullptr || !running_->chart)
-      return after ? Compare(chart, settings, {{}, *after}, " (no earlier chart is known to have rolled out)")
+      return after ? Compare(settings, {}, *std::move(after), true, " (no earlier chart is known to have rolled out)")
                    : Fail(after.error());
     const api::ReleaseImage& old = *running_->chart;
     const ApprovedRender approved =
         FindApprovedRender(*running_, subject_.airlock, objects_.approvals, {settings, *files, *earlier_files});
     const api::ReleaseTerms old_terms = airlock::TermsToInstall(*running_, subject_.airlock);
     if (old.digest == chart.digest && approved.is_complete && approved.settings.values == settings.values &&
-        terms_.image_values.empty() && (!after || RendersAlike(settings, approved.settings, after->files)))
+        terms_.image_values.empty() && (!after || RendersAlike(settings, approved.settings, after->chart.files)))
       return DescribeUnchanged(chart, approved.settings, after);
     if (!after) return Fail(after.error());
     if (!approved.warning.empty()) Warn(approved.warning);
-    const auto before = Render(old, old_terms, approved.settings);
+    const auto before = Render(*running_, old_terms, approved.settings);
     if (!before) Warn("the running chart cannot be rendered, so everything counts as new: " + before.error().message);
-    auto reviewed = Compare(chart, settings, {before.value_or(RenderedChart()), *after, approved.is_complete},
+    auto reviewed = Compare(settings, before.value_or(RenderedRelease()), *std::move(after), approved.is_complete,
                             ", since " + old.chart_version);
     if (reviewed && before) reviewed->record["since"] = old.digest;
     return reviewed;
@@ -153,18 +161,39 @@ class ChartReviewer {
     return RecordOfSettings(a, files) == RecordOfSettings(b, files);
   }
 
-  Result<RenderedChart> Render(const api::ReleaseImage& chart, const api::ReleaseTerms& terms,
-                               const RenderSettings& settings) const {
-    const auto archive = FetchChart(chart, subject_.airlock, arguments_, deps_);
+  // Requires a release with a chart.
+  Result<RenderedRelease> Render(const api::Release& release, const api::ReleaseTerms& terms,
+                                 const RenderSettings& settings) {
+    const auto archive = FetchChart(release.Artifacts().back(), subject_.airlock, arguments_, deps_);
     if (!archive) return Fail(archive.error());
     HelmInput input{*archive, terms_.helm_release, settings.values, {}};
-    if (!terms.image_values.empty())
-      input.values.push_back(CompactJson(airlock::NestImageValues(terms.image_values, subject_.airlock.registry)));
     if (!settings.kube_version.empty()) input.flags.push_back("--kube-version=" + settings.kube_version);
     for (const std::string& version : settings.api_versions) input.flags.push_back("--api-versions=" + version);
     if (const api::SourceChannel* channel = subject_.airlock.FindChannel(subject_.release.channel))
       for (const std::string& version : channel->chart.api_versions) input.flags.push_back("--api-versions=" + version);
-    return RenderChart(std::move(input), deps_.run_helm);
+    const HelmInput without_images = input;
+    if (!terms.image_values.empty())
+      input.values.push_back(CompactJson(airlock::NestImageValues(terms.image_values, subject_.airlock.registry)));
+    auto chart = RenderChart(input, deps_.run_helm);
+    if (!chart) return Fail(std::move(chart).error());
+    input.archive = {};
+    RenderedRelease rendered{*std::move(chart), {}, std::move(input)};
+    if (terms.image_values.empty()) return rendered;
+    const auto named = RenderInstallAndUpgrade(without_images, deps_.run_helm);
+    if (!named && named.error().kind != ErrorKind::kDenied) return Fail(named.error());
+    if (!named && &release == &subject_.release)
+      Warn("the chart does not render without the release's images, so they cannot be compared with its own: " +
+           named.error().message);
+    rendered.mapped = {release.images, named ? FindRenderedImages(*named) : ImagesByPlace()};
+    return rendered;
+  }
+
+  // A namespace that cannot be read counts only for a wave that selects every namespace.
+  bool IsInWave(const std::string& name) const {
+    const auto ns = arguments_.from.empty() ? deps_.get_namespace(name) : Fail(Error::NotFound("offline"));
+    return std::ranges::any_of(subject_.airlock.waves, [&](const api::Wave& wave) {
+      return ns ? wave.SelectsNamespace(ns->labels) : !wave.namespace_selector;
+    });
   }
 
   void Warn(const std::string& text) { warnings_ += "  warning: " + Printable(text, kMaxChartError) + "\n"; }
@@ -179,21 +208,28 @@ class ChartReviewer {
   }
 
   ReviewedChart DescribeUnchanged(const api::ReleaseImage& chart, const RenderSettings& settings,
-                                  const Result<RenderedChart>& rendered) const {
+                                  const Result<RenderedRelease>& rendered) const {
     ReviewedChart reviewed{
-        fmt::format("Chart {}: unchanged\n{}", chart.chart_version, rendered ? ProposeStop(*rendered) : ""),
+        fmt::format("Chart {}: unchanged\n{}", chart.chart_version, rendered ? ProposeStop(rendered->chart) : ""),
         {},
-        RecordOfSettings(settings, rendered ? rendered->files : oci::ChartFiles())};
+        RecordOfSettings(settings, rendered ? rendered->chart.files : oci::ChartFiles())};
     reviewed.record["since"] = chart.digest;
     return reviewed;
   }
 
-  Result<ReviewedChart> Compare(const api::ReleaseImage& chart, const RenderSettings& settings, ChartComparison charts,
-                                const std::string& since) const {
+  Result<ReviewedChart> Compare(const RenderSettings& settings, const RenderedRelease& before, RenderedRelease after,
+                                bool before_was_approved, const std::string& since) const {
+    const api::ReleaseImage chart = subject_.release.Artifacts().back();
     std::vector<std::string> repositories;
     std::ranges::transform(subject_.release.images, std::back_inserter(repositories), &api::ReleaseImage::repository);
-    if (!terms_.image_values.empty()) charts.mapped_images = subject_.release.images;
-    charts.registry = subject_.airlock.registry;
+    after.chart.unused_readers = FindUnusedReaders(before.chart, after.chart, after.input, deps_.run_helm);
+    ChartComparison charts{before.chart, after.chart,   before_was_approved,
+                           after.mapped, before.mapped, subject_.airlock.registry};
+    if (region_) {
+      charts.region_digests = region_->released;
+      std::ranges::copy_if(region_->excepted_namespaces, std::back_inserter(charts.excepted_namespaces),
+                           [&](const std::string& ns) { return IsInWave(ns); });
+    }
     auto review = ReviewChart(charts, repositories, region_ ? region_->evaluate : Judge());
     if (!review) return Fail(review.error());
     if (!region_)

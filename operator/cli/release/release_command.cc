@@ -202,6 +202,7 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
   auto* create = add(ReleaseAction::kCreate, "create", "Create a Release from image tags, or print it for Git");
   create->footer(
       "  kubectl rempart release create web 2.4.1 acme/web acme/worker\n"
+      "  kubectl rempart release create web 2.4.1 --revise acme/worker:2.4.1-fix1\n"
       "  kubectl rempart release create db 16.4.0 server=library/postgres:16.4-alpine --dry-run > db-16.4.0.yaml");
   create->add_option("CHANNEL", arguments.channel, "The channel")->required();
   create->add_option("VERSION", arguments.version, "A semantic version, like 2.4.1")->required();
@@ -209,6 +210,9 @@ CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments) {
                      "[NAME=][REGISTRY/]REPOSITORY[:TAG][@DIGEST]; the tag defaults to VERSION. Without any, those of "
                      "the Airlock's channel");
   create->add_option("--chart", arguments.chart, "The Helm chart that installs them, written like an image");
+  create->add_flag("--revise", arguments.revise,
+                   "Repeat VERSION as its next revision, like 2.4.1+r.1, with the channel's present values. IMAGE and "
+                   "--chart replace its own");
   create->add_option("--airlock", arguments.airlock, "The Airlock, if several accept these images");
   AddDryRunFlag(*create, arguments.dry_run, "Write nothing to the cluster; print the Release");
   create->add_flag("--offline", arguments.offline,

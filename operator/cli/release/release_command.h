@@ -68,7 +68,7 @@ struct ReleaseArguments {
   // Of create:
   std::string version, chart;
   std::vector<std::string> images;
-  bool offline = false;
+  bool offline = false, revise = false;
 };
 CLI::App* AddReleaseCommand(CLI::App& app, ReleaseArguments& arguments);
 
@@ -93,6 +93,8 @@ struct ChartTarget {
   Judge evaluate;
   std::string kube_version;  // "" if unknown
   std::vector<std::string> api_versions;
+  std::vector<std::string> released{};             // the region's spec.images.released
+  std::vector<std::string> excepted_namespaces{};  // those with an exception that has not ended
 };
 
 struct ReleaseDeps {

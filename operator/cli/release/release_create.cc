@@ -13,6 +13,7 @@
 #include "operator/airlock/rollout/version.h"
 #include "operator/api/images.h"
 #include "operator/api/names.h"
+#include "operator/api/region_registry.h"
 #include "operator/cli/release/release_actions.h"
 #include "src/base/hex.h"
 #include "src/manifest/write_yaml.h"
@@ -43,7 +44,7 @@ Result<ImageArgument> ParseImageArgument(const std::string& text, const std::str
   api::ReleaseImage& image = read.image;
   if (read.host == "docker.io" && !image.repository.contains('/')) image.repository.insert(0, "library/");
   read.is_bare = reference == name;
-  if (read.is_bare) image.tag = airlock::TagOfVersion(version);
+  if (read.is_bare) image.tag = airlock::TagOfVersion(std::string(airlock::WithoutRevision(version)));
   if ((equals != std::string::npos && !api::kLabelValueRule.holds(image.name)) ||
       !api::kRepositoryNameRule.holds(image.repository) || (tagged != name && !oci::IsTag(image.tag)) ||
       (tagged != reference && !IsSha256Digest(image.digest)))
@@ -58,7 +59,7 @@ std::vector<api::RegistryAddress> RegistriesOf(const api::Airlock& airlock) {
     if (reception->source) registries.push_back(*reception->source);
     registries.push_back(reception->quarantine);
   }
-  registries.push_back({airlock.registry, "", airlock.registry_ca});
+  registries.push_back(api::RegionRegistryOf(airlock));
   return registries;
 }
 
@@ -204,11 +205,44 @@ Result<std::vector<api::ReleaseImage>> ResolveChannel(const api::Airlock& airloc
                                           arguments.version, arguments.channel)));
 }
 
+// Returns the newest revision of the version, or the version itself.
+Result<const api::Release*> FindRevised(const std::vector<const api::Release*>& newest_first,
+                                        const ReleaseArguments& arguments) {
+  for (const api::Release* one : newest_first)
+    if (airlock::CompareVersions(airlock::WithoutRevision(one->version), airlock::WithoutRevision(arguments.version)) ==
+        0)
+      return one;
+  return Fail(Error::NotFound(
+      fmt::format("--revise: channel {} has no Release of version {}", arguments.channel, arguments.version)));
+}
+
+// An image without a tag gets the one that it has in that release, which the supplier may have moved.
+void KeepTags(const api::Release& revised, std::vector<ImageArgument>& given) {
+  for (ImageArgument& one : given)
+    for (const api::ReleaseImage& own : revised.Artifacts())
+      if (one.is_bare && !own.tag.empty() && own.repository == one.image.repository &&
+          (one.image.name.empty() || one.image.name == own.name)) {
+        one.image.tag = own.tag;
+        one.is_bare = false;
+      }
+}
+
+std::vector<api::ReleaseImage> ReplaceImages(std::vector<api::ReleaseImage> images,
+                                             const std::vector<api::ReleaseImage>& given) {
+  for (const api::ReleaseImage& one : given) {
+    const auto same = std::ranges::find(images, one.name, &api::ReleaseImage::name);
+    (same == images.end() ? images.emplace_back() : *same) = one;
+  }
+  return images;
+}
+
 }  // namespace
 
 CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps& deps) {
   if (!api::kLabelValueRule.holds(arguments.channel)) return Unusable("CHANNEL: expected a name like web");
   if (!api::kVersionRule.holds(arguments.version)) return Unusable("VERSION: expected a semantic version like 2.4.1");
+  if (arguments.offline && arguments.revise)
+    return Unusable("--revise needs the cluster: with --offline, write VERSION like 2.4.1+r.1");
   if (arguments.offline && arguments.airlock.empty()) return Unusable("--offline needs --airlock");
   if (arguments.offline && arguments.images.empty()) return Unusable("--offline needs IMAGE");
   if (const auto advice = AdviseOnClassicRepository(arguments.chart)) return Unusable("--chart: " + *advice);
@@ -232,23 +266,29 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   const std::string& airlock_name = *airlock != nullptr ? (*airlock)->meta.key.name : arguments.airlock;
   const auto earlier = ReleasesOfChannel(*objects, airlock_name, arguments.channel);
   std::string warnings;
-  const auto images = arguments.images.empty()
-                          ? ResolveChannel(**airlock, arguments, deps)
-                          : ResolveImages(std::move(given), *airlock, earlier, arguments.channel, deps, warnings);
+  const auto revised = arguments.revise ? FindRevised(earlier, arguments) : nullptr;
+  if (!revised) return Unusable(revised.error());
+  if (*revised != nullptr) KeepTags(**revised, given);
+  auto images = arguments.images.empty() && !arguments.revise
+                    ? ResolveChannel(**airlock, arguments, deps)
+                    : ResolveImages(std::move(given), *airlock, earlier, arguments.channel, deps, warnings);
   if (!images) return Unusable(images.error());
+  if (*revised != nullptr) images = ReplaceImages((*revised)->Artifacts(), *images);
 
-  const std::string name = reception::ReleaseName(arguments.channel, arguments.version);
-  const Json release = api::ReleaseManifest(name, airlock_name, arguments.channel, arguments.version, *images);
+  const std::string version = *revised != nullptr ? airlock::NextRevision((*revised)->version) : arguments.version;
+  const std::string name = reception::ReleaseName(arguments.channel, version);
+  const Json release = api::ReleaseManifest(name, airlock_name, arguments.channel, version, *images);
   const bool prints = arguments.dry_run || arguments.offline;
   const auto same_image = [](const auto& a, const auto& b) { return a.name == b.name && a.ref() == b.ref(); };
   for (const api::Release* other : earlier) {
-    if (airlock::CompareVersions(other->version, arguments.version) != 0) continue;
+    if (airlock::CompareVersions(other->version, version) != 0) continue;
     if (!std::ranges::is_permutation(other->Artifacts(), *images, same_image))
-      return Unusable(fmt::format("the Release {} has this version with other images: give a higher version",
-                                  other->meta.key.name));
+      return Unusable(
+          fmt::format("the Release {} has this version with other images: give a higher version, or add --revise",
+                      other->meta.key.name));
     if (!prints) return {fmt::format("release.rempart.dev/{} unchanged\n", other->meta.key.name), warnings, 0};
   }
-  if (!earlier.empty() && airlock::CompareVersions(earlier.front()->version, arguments.version) > 0)
+  if (!earlier.empty() && airlock::CompareVersions(earlier.front()->version, version) > 0)
     warnings +=
         fmt::format("warning: {} is newer, and a channel's versions must increase\n", earlier.front()->meta.key.name);
   const auto reuses_chart_version = [&](const api::Release* other) {

@@ -13,6 +13,7 @@
 #include "operator/airlock/release/release_status.h"
 #include "operator/airlock/release/status_json.h"
 #include "operator/airlock/rollout/version.h"
+#include "operator/api/region_registry.h"
 #include "operator/cli/release/release_actions.h"
 #include "src/base/printable.h"
 #include "src/base/text.h"
@@ -75,7 +76,7 @@ Result<ImageDetails> ReadDetails(const api::AirlockPtr& airlock, const api::Rele
                                  const api::ReleaseImage& image, const ReleaseDeps& deps) {
   auto details = ReadDetailsAt(airlock->reception.value_or(api::Reception()).quarantine, airlock, release, image, deps);
   if (details || release.released_into.empty()) return details;
-  return ReadDetailsAt({airlock->registry, "", airlock->registry_ca}, airlock, release, image, deps);
+  return ReadDetailsAt(api::RegionRegistryOf(*airlock), airlock, release, image, deps);
 }
 
 std::string FindingLine(const RatedFinding& one) {

@@ -14,6 +14,7 @@
 #include "operator/access/support/support_controller.h"
 #include "operator/airlock/controllers.h"
 #include "operator/airlock/memory.h"
+#include "operator/api/region_registry.h"
 #include "operator/cache/services.h"
 #include "operator/checks/controller/check_controller.h"
 #include "operator/main/operator/key_authority.h"
@@ -160,18 +161,20 @@ class OperatorApp {
   }
 
   Result<std::unique_ptr<oci::Registry>> OpenRegistry(const api::Airlock& airlock) {
+    const api::RegistryAddress address = api::RegionRegistryOf(airlock);
     const auto logins = [path = options_.registry_login_file,
-                         host = airlock.registry](const std::string& repository) -> Result<std::vector<oci::Login>> {
+                         host = address.host](const std::string& repository) -> Result<std::vector<oci::Login>> {
       if (path.empty())
         return Fail(Error::NotFound("set the chart's operator.registryLoginSecretName, or --registry-login-file"));
       auto found = oci::LoadLogins(path, host, repository);
       if (!found) log::Warn("cannot read the registry logins", {{"file", path}, {"error", found.error()}});
       return found;
     };
-    return oci::MakeRegistry({.host = airlock.registry,
-                              .ca_pem = airlock.registry_ca,
+    return oci::MakeRegistry({.host = address.host,
+                              .ca_pem = address.ca,
                               .logins = logins,
-                              .user_agent = UserAgent("rempart-operator")},
+                              .user_agent = UserAgent("rempart-operator"),
+                              .prefix = address.prefix},
                              clock_, http::MakeClient);
   }
 

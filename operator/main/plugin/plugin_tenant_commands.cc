@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <nlohmann/json.hpp>
@@ -34,7 +35,8 @@ namespace {
 using namespace rempart::cli;
 
 // `file`: of --from; "" for the cluster.
-Result<ChartTarget> ReadChartTarget(Cluster& cluster, const std::string& region, const std::string& file) {
+Result<ChartTarget> ReadChartTarget(Cluster& cluster, const std::string& region, const std::string& file,
+                                    WallTime now) {
   ChartTarget target;
   const auto view = [&]() -> Result<ClusterView> {
     auto all = ViewCluster(cluster);
@@ -49,8 +51,14 @@ Result<ChartTarget> ReadChartTarget(Cluster& cluster, const std::string& region,
     return all;
   };
   auto regions =
-      Jurisdiction::Of({file, kReviewNamespace, ""}, {view, rules::PolicyContext::Of(kUsualOperator), JudgeBy});
+      Jurisdiction::Of({file, kReviewNamespace, ""}, {view, rules::PolicyContext::Of(kUsualOperator), JudgeBy, now});
   if (!regions) return Fail(std::move(regions).error());
+  for (const api::SovereignRegion& one : (*regions)->regions()) {
+    if (one.rules.images) target.released = one.rules.images->released;
+    for (const api::RuleException& exception : api::ActiveExceptions(one.exceptions, now))
+      if (std::ranges::count(target.excepted_namespaces, exception.ns) == 0)
+        target.excepted_namespaces.push_back(exception.ns);
+  }
   target.evaluate = [regions = std::shared_ptr(*std::move(regions))](const Json& object) {
     const Judge* evaluate = regions->EvaluatorOf(kReviewNamespace);
     return evaluate != nullptr ? (*evaluate)(object) : std::nullopt;
@@ -110,7 +118,9 @@ CommandResult RunReleaseCommand(ReleaseArguments arguments, PluginContext& conte
   };
   deps.objects = [&] { return ListReleaseObjects(cluster.api()); };
   deps.run_helm = RunHelmTemplate;
-  deps.region_rules = [&](const std::string& region) { return ReadChartTarget(cluster, region, arguments.from); };
+  deps.region_rules = [&](const std::string& region) {
+    return ReadChartTarget(cluster, region, arguments.from, context.clock().Now());
+  };
   deps.page = PageOf(STDOUT_FILENO, 0);
   deps.show = [](const std::string& text) {
     Print({isatty(STDOUT_FILENO) != 0 ? "\x1b[H\x1b[J" + text : text + "\n"});

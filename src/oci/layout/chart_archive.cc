@@ -69,4 +69,32 @@ Result<ChartFiles> ReadChartDefaults(std::string_view bytes) {
   return ReadChartFiles(bytes, has_defaults, la_int64_t{16} << 20U);
 }
 
+Result<std::string> WriteChartArchive(const ChartFiles& files) {
+  std::string bytes;
+  const auto append = [](archive* /*tar*/, void* to, const void* data, std::size_t size) {
+    static_cast<std::string*>(to)->append(static_cast<const char*>(data), size);
+    return static_cast<la_ssize_t>(size);
+  };
+  const std::unique_ptr<archive, decltype(&archive_write_free)> tar(archive_write_new(), archive_write_free);
+  if (!tar) return Fail(Error::Transient("out of memory"));
+  const auto failed = [&] { return Fail(Error::Internal("pack the chart: " + WhyArchiveFailed(tar.get()))); };
+  if (archive_write_set_format_gnutar(tar.get()) != ARCHIVE_OK ||
+      archive_write_add_filter_gzip(tar.get()) != ARCHIVE_OK ||
+      archive_write_set_bytes_in_last_block(tar.get(), 1) != ARCHIVE_OK ||
+      archive_write_open(tar.get(), &bytes, nullptr, append, nullptr) != ARCHIVE_OK)
+    return failed();
+  for (const auto& [path, content] : files) {
+    const std::unique_ptr<archive_entry, decltype(&archive_entry_free)> entry(archive_entry_new(), archive_entry_free);
+    if (!entry) return Fail(Error::Transient("out of memory"));
+    archive_entry_set_pathname(entry.get(), ("chart/" + path).c_str());
+    archive_entry_set_mode(entry.get(), AE_IFREG | 0644U);
+    archive_entry_set_size(entry.get(), static_cast<la_int64_t>(content.size()));
+    if (archive_write_header(tar.get(), entry.get()) < ARCHIVE_WARN ||
+        archive_write_data(tar.get(), content.data(), content.size()) < 0)
+      return failed();
+  }
+  if (archive_write_close(tar.get()) != ARCHIVE_OK) return failed();
+  return bytes;
+}
+
 }  // namespace rempart::oci

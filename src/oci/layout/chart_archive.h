@@ -1,4 +1,4 @@
-// Reads the files of a Helm chart's .tgz into memory. Pure; any thread.
+// Reads and writes the files of a Helm chart's .tgz, in memory. Pure; any thread.
 #pragma once
 
 #include <map>
@@ -16,5 +16,7 @@ using ChartFiles = std::map<std::string, std::string>;
 Result<ChartFiles> ReadChartArchive(std::string_view bytes);
 // The same with only Chart.yaml, values.yaml and packed subcharts, which may have 16 MiB together.
 Result<ChartFiles> ReadChartDefaults(std::string_view bytes);
+// Returns a .tgz of these files, as Helm reads it.
+Result<std::string> WriteChartArchive(const ChartFiles& files);
 
 }  // namespace rempart::oci

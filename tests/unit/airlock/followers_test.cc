@@ -6,6 +6,7 @@
 #include "operator/airlock/due_images.h"
 #include "operator/airlock/image_writer.h"
 #include "operator/airlock/release/admission.h"
+#include "operator/api/image_volumes.h"
 #include "tests/support/workload/builders.h"
 
 namespace rempart::airlock::followers_test {
@@ -276,6 +277,38 @@ TEST_F(FollowersTest, PlainContainersAreMatchedByRepository) {
   release.images.insert(release.images.begin(), {"worker", "acme/web", Digest('9')});
   EXPECT_EQ(written("acme/web@" + Digest('1')), wanted) << "by the name of the image that it runs";
   EXPECT_EQ(written("acme/web:1"), "") << "it could be either";
+}
+
+TEST_F(FollowersTest, ImagesMatchBelowThePrefixOfTheRegionsRegistry) {
+  airlock_.registry = "sas.example/team";
+  memory_.stores.airlocks.Put(airlock_);
+  const api::Release release = Release('2');
+  for (const auto& [image, matches] : {std::pair("sas.example/team/acme/web:1", 1U),
+                                       {"vendor.example/acme/web:1", 1U},
+                                       {"sas.example/teams/acme/web:1", 0U}}) {
+    child_.containers = {{"app", image, "containers/0"}};
+    EXPECT_EQ(MatchImages(child_, nullptr, release, memory_.stores).size(), matches) << image;
+  }
+}
+
+TEST_F(FollowersTest, AnImageVolumeFollowsTheReleaseAndCanFailIt) {
+  api::Release release = Release('2');
+  release.images.push_back({"model", "acme/model", Digest('8')});
+  Json pod = Json::parse(R"({"spec": {
+    "containers": [{"name": "web", "image": "other:1", "volumeMounts": [{"name": "model"}]}, {"name": "log"}],
+    "volumes": [{"name": "tmp", "emptyDir": {}}, {"name": "model"}]},
+    "status": {"containerStatuses": [{"name": "web", "ready": false}, {"name": "log", "ready": true}]}})");
+  pod["spec"]["volumes"][1]["image"]["reference"] = "sas.example/acme/model@" + Digest('7');
+  const std::string text = pod.dump();
+  child_.containers = api::ReadContainerAndVolumeImages((*kube::ParseOnThread(text))["spec"]);
+  EXPECT_EQ(ImagePatch(child_, MatchImages(child_, nullptr, release, memory_.stores), "sas.example")[1],
+            (Json{{"op", "replace"},
+                  {"path", "/spec/template/spec/volumes/1/image/reference"},
+                  {"value", "sas.example/acme/model@" + Digest('8')}}));
+  EXPECT_THAT(api::ReadUnreadyDigests(*kube::ParseOnThread(text)), ::testing::ElementsAre(Digest('7')));
+  pod["status"]["containerStatuses"][0]["ready"] = true;
+  pod["status"]["containerStatuses"][1]["ready"] = false;
+  EXPECT_THAT(api::ReadUnreadyDigests(*kube::ParseOnThread(pod.dump())), IsEmpty()) << "it does not mount the model";
 }
 
 }  // namespace

@@ -28,6 +28,7 @@ db: {image: {tag: 11.4-alpine}}
       {"charts/db/values.yaml", "image: {repository: acme/db, tag: '11.0'}"},
       {"charts/cache/Chart.yaml", "{name: cache, appVersion: 7.2.0}"},
       {"charts/cache/values.yaml", "image: {repository: acme/cache}"},
+      {"charts/crds/Chart.yaml", "{name: crds}"},
       {"charts/broken/Chart.yaml", "{name: broken}"},
       {"charts/broken/values.yaml", "{"},
       {"charts/damaged-1.0.0.tgz", "x"}};
@@ -49,8 +50,36 @@ TEST(FindTagInValues, ByTheRepositoryInTheChartOrASubchart) {
 TEST(FindTagInValues, WhereTheChannelSays) {
   EXPECT_EQ(TagOf("x", {{"two.tag", "{tag}@{digest}"}}), "b");
   EXPECT_EQ(TagOf("x", {{"sessions.image.digest", "{digest}"}}), "7.2.0");
+  EXPECT_EQ(TagOf("x", {{"crds.job.tag", "{tag}@{digest}"}}), "2.10") << "that subchart has no appVersion";
   EXPECT_EQ(TagOf("x", {{"sidecarImage", "{registry}/{repository}@{digest}"}}), "v3");
   EXPECT_EQ(TagOf("x", {{R"(a\.b.tag)", "{sha256}"}}), "dotted");
+}
+
+TEST(FindTagInValues, TheImagesOwnTagComesBeforeASharedOne) {
+  EXPECT_EQ(TagOf("x", {{"image.tag", "{tag}@{digest}"}, {"one.tag", "{tag}"}}), "a") << "its own is empty";
+  EXPECT_EQ(TagOf("x", {{"two.tag", "{tag}@{digest}"}, {"one.tag", "{tag}"}}), "b");
+  EXPECT_EQ(TagOf("x", {{"two.tag", "{tag}"}, {"two.digest", "{digest}"}, {"one.tag", "{tag}"}}), "b");
+}
+
+TEST(FindTagInValues, ReadsThePinnedDigest) {
+  const std::string hex(64, 'c'), digest = "sha256:" + hex;
+  const auto pinned = [](const Json& image, std::map<std::string, std::string> values) {
+    const ChartValues chart{.values = {{"image", image}}, .app_versions = {{{}, "1"}}};
+    return FindTagInValues(chart, {.repository = "acme/web", .values = std::move(values)})->digest;
+  };
+  EXPECT_EQ(pinned({{"digest", digest}}, {{"image.digest", "{digest}"}}), digest);
+  EXPECT_EQ(pinned({{"sha", hex}}, {{"image.sha", "{sha256}"}}), digest);
+  EXPECT_EQ(pinned({{"tag", "1@" + digest}}, {{"image.tag", "{tag}@{digest}"}}), digest);
+  EXPECT_EQ(pinned("acme/web:1@" + digest, {}), digest);
+  EXPECT_EQ(pinned({{"repository", "acme/web"}, {"digest", digest}}, {}), digest);
+  EXPECT_EQ(pinned({{"digest", ""}}, {{"image.digest", "{digest}"}}), "");
+}
+
+TEST(ChooseTag, TakesAnAppVersionThatIsNoSemanticVersion) {
+  const api::SourceImage by_app_version{.kind = api::SourceImage::Kind::kImageByAppVersion};
+  EXPECT_EQ(ChooseTag(by_app_version, {"v0.56.20.x", true}, {"v0.56.20", "v0.56.20.x"}), "v0.56.20.x");
+  EXPECT_EQ(ChooseTag(by_app_version, {"latest", true}, {"latest"}), std::nullopt);
+  EXPECT_EQ(ChooseTag({.tag_pattern = "(.*)-alpine"}, {"1.2.3", true}, {"1.2.3"}), std::nullopt) << "another flavor";
 }
 
 TEST(ReadChartValues, SaysWhichFileIsDamaged) {

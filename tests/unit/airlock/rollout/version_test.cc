@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <utility>
 
 namespace rempart::airlock::version_test {
 namespace {
@@ -22,6 +23,18 @@ TEST(CompareVersions, TakesWhatMeansTheSameForEqual) {
   EXPECT_TRUE(CompareVersions("1.2.0+build.7", "1.2.0+build.8") == 0);
   EXPECT_TRUE(CompareVersions("", "one") == 0);
   EXPECT_TRUE(CompareVersions("1.2.3.4", "0.0.1") < 0);  // is no version
+}
+
+TEST(NextRevision, ComesAfterItsVersionAndBeforeTheNext) {
+  for (const auto& [version, next] : {std::pair("2.4.1", "2.4.1+r.1"),
+                                      {"2.4.1+r.9", "2.4.1+r.10"},
+                                      {"2.4.1-r.3", "2.4.1-r.3+r.1"},
+                                      {"2.4.1+for.2", "2.4.1+for.2.r.1"}}) {
+    EXPECT_EQ(NextRevision(version), next);
+    EXPECT_EQ(WithoutRevision(next), WithoutRevision(version));
+    EXPECT_TRUE(CompareVersions(version, next) < 0) << next;
+    EXPECT_TRUE(CompareVersions(next, "2.4.2-0") < 0) << next;
+  }
 }
 
 }  // namespace

@@ -176,6 +176,30 @@ TEST(ChartReview, NothingCountsAsAcceptedIfTheEarlierValuesAreUnknown) {
   EXPECT_THAT(ReviewChart({chart, chart, false}, {}, {})->NamesToAccept(), ElementsAre("Role/a"));
 }
 
+TEST(ChartReview, AnImageMustBeTheOneThatTheChartNamesUnlessThatWasAccepted) {
+  const auto with = [](const std::string& image) {
+    return Rendered(Manifest("v1", "Pod", "name: a", "spec: {containers: [{name: a, image: '" + image + "'}]}"));
+  };
+  const api::ReleaseImage web{"web", "mirror/acme/web", "sha256:" + std::string(64, 'a'), "v2"};
+  const RenderedChart released = with("sas.example/team/" + web.ref()), none;
+  const auto is_asked = [&](const std::string& named, const std::string& named_before = "") {
+    const ChartComparison charts{named_before.empty() ? none : released,
+                                 released,
+                                 true,
+                                 {{web}, FindRenderedImages(with(named))},
+                                 {{web}, FindRenderedImages(with(named_before))},
+                                 "sas.example/team"};
+    return ReviewChart(charts, {web.repository}, {})->NamesToAccept().contains("images");
+  };
+  EXPECT_FALSE(is_asked("quay.io/acme/web:2"));
+  EXPECT_FALSE(is_asked("quay.io/acme/web:1@" + web.digest));
+  EXPECT_TRUE(is_asked("quay.io/acme/web:3"));
+  EXPECT_TRUE(is_asked("quay.io/acme/web:2@sha256:" + std::string(64, 'b')));
+  EXPECT_TRUE(is_asked("quay.io/legacy/web:2"));
+  EXPECT_FALSE(is_asked("quay.io/legacy/web:2", "quay.io/legacy/web:1"));
+  EXPECT_TRUE(is_asked("ghcr.io/acme/web:2", "quay.io/acme/web:1"));
+}
+
 TEST(ChartReview, AVersionLabelIsNoChangeButAnotherNamespaceIs) {
   const auto in = [](const char* ns, const char* version) {
     return Manifest("v1", "ConfigMap",

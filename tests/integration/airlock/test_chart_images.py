@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 
 import pytest
-from chart_tenants import App, Region
 from supply_chain import has
 
 from lib.api import Object, field
+from lib.chart_tenants import App, Region
 from lib.charts import Files, package
 from lib.layered_chart import DB_IMAGE, WEB_IMAGE, chart_pod, layered_chart, template
 from lib.paths import temp_dir
@@ -85,7 +85,7 @@ def test_channel_says_what_to_write_for_an_image_without_a_value() -> None:
 @pytest.fixture(scope="module")
 def region() -> Iterator[Region]:
     with ExitStack() as stack:
-        started = Region(stack, "charts-images", {"enforcement": "Enforce", "images": {"requireRelease": True}})
+        started = Region(stack, "charts-images", {"enforcement": "Enforce", "images": {"requireRelease": True}, "network": {"allowExternalName": False}})
         stack.enter_context(started.cluster.start_operator(as_chart=True))
         yield started
 
@@ -168,7 +168,7 @@ def test_lookup_needs_acceptance_only_if_it_is_used_and_has_changed(region: Regi
     app = App(region, "looks", "a")
 
     def chart(secret: str = "a", other: str = "a", enabled: str = "false") -> Files:
-        return {"templates/_helpers.tpl": f'{{{{ define "secret" }}}}{{{{ lookup "v1" "Secret" "" "{secret}" | len }}}}{{{{ end }}}}\n'
+        return {"templates/_helpers.tpl": f'{{{{ define "secret" }}}}{{{{ lookup "v1" "Secret" .Release.Namespace "{secret}" | len }}}}{{{{ end }}}}\n'
                                           f'{{{{ define "other" }}}}{other}{{{{ end }}}}\n',
                 "templates/uses.yaml": '# {{ include "secret" . }}',
                 "templates/optional.yaml": f'{{{{ if {enabled} }}}}# {other} {{{{ lookup "v1" "Pod" "" "" | len }}}}{{{{ end }}}}'}
@@ -182,11 +182,11 @@ def test_lookup_needs_acceptance_only_if_it_is_used_and_has_changed(region: Regi
 
 def test_review_respects_the_exceptions_of_its_namespaces(region: Region) -> None:
     app = App(region, "excepted", "a")
-    pod = chart_pod(WEB_IMAGE, volumes=[{"name": "logs", "hostPath": {"path": "/var/log"}}])
-    app.offer("1.0.0", {"templates/more.yaml": template(workload("Deployment", "logs", pod))})
+    service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "mail"}, "spec": {"type": "ExternalName", "externalName": "mail.example"}}
+    app.offer("1.0.0", {"templates/more.yaml": template(service)})
     region.api.create_namespace("unrelated", {"rempart.dev/region": "france"})
     for namespace, is_asked in (("unrelated", True), ("excepted-a", False)):
-        region.cluster.rempart("exception", "add", "france", "--rule", "RP-706", "-n", namespace, "--workload", "logs", "--for", "1h", "--reason", "logs")
+        region.cluster.rempart("exception", "add", "france", "--rule", "RP-501", "-n", namespace, "--workload", "mail", "--for", "1h", "--reason", "mail")
         names, review = to_accept(app, "1.0.0")
-        assert ("RP-706" in names) == is_asked, review
-    has(review, "RP-706: an exception allows this in excepted-a;")
+        assert ("RP-501" in names) == is_asked, review
+    has(review, "RP-501: an exception allows this in excepted-a;")

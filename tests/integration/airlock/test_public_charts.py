@@ -1,17 +1,19 @@
 """Takes public charts from reception to rollback, with stand-in images and no value mapped by hand.
 
-REMPART_PUBLIC_CHARTS names a folder with two versions of each chart, as `helm pull` writes them.
+REMPART_PUBLIC_CHARTS names a folder with two versions of each chart, as `helm pull` writes them, and NAME.values.yaml for a chart
+that needs values. The region enforces its rules, unless REMPART_PUBLIC_CHARTS_MODE is Audit: some charts need host paths.
 """
 import json
 import os
 import re
 from collections.abc import Iterator
 from contextlib import ExitStack
+from functools import reduce
 from pathlib import Path
 
 import pytest
 
-from lib.api import field
+from lib.api import Object, field
 from lib.chart_tenants import App, Region, reviewed_permissions
 from lib.process import Process
 from lib.registry import ReferrersRegistry
@@ -37,9 +39,9 @@ pytestmark = pytest.mark.skipif(not FOLDER, reason="set REMPART_PUBLIC_CHARTS to
 
 @pytest.fixture(scope="module")
 def region() -> Iterator[Region]:
-    """In Audit mode: with their default values, some of these charts need host paths or have no security context."""
+    spec = {"enforcement": os.environ.get("REMPART_PUBLIC_CHARTS_MODE", "Enforce"), "podSecurity": "Baseline", "images": {"requireRelease": True}}
     with ExitStack() as stack:
-        started = Region(stack, "public-charts", {"enforcement": "Audit"})
+        started = Region(stack, "charts-public", spec)
         stack.enter_context(started.cluster.start_operator(as_chart=True))
         for command in (["receive"], ["evaluate", "--interval", "1s"]):
             stack.enter_context(Process(command[0], "rempart-airlock", *command, "--metrics-addr", 0, "--health-addr", 0, env=started.cluster.env))
@@ -51,10 +53,21 @@ def region() -> Iterator[Region]:
         yield started
 
 
+def without_pins(channel: Object) -> Object:
+    """Empties the chart's own digests, which no stand-in can have."""
+    for image in channel["images"]:
+        for path, text in image["values"].items():
+            *parents, key = path.split(".")
+            if text in ("{digest}", "{sha256}") and key != "tag":
+                reduce(lambda at, name: at.setdefault(name, {}), parents, channel["chart"].setdefault("values", {}))[key] = ""
+    return channel
+
+
 def publish(app: App, version: str, archive: Path) -> set[str]:
     """Pushes the chart, and a stand-in under each tag that it renders. Returns their digests."""
-    proposed = app.release("channel", archive, "-o", "json")
-    app.channel = app.channel or json.loads(proposed.stdout)[0]
+    values = archive.with_name(f"{app.name}.values.yaml")
+    proposed = app.release("channel", archive, "-o", "json", *(["-f", values] if values.exists() else []))
+    app.channel = app.channel or without_pins(json.loads(proposed.stdout)[0])
     tags = dict(re.findall(r"^(\S+)  [^@\s]+:([^@\s]+)", proposed.stderr, re.MULTILINE))
     images = {app.region.push_image(one["repository"], tags[one["name"]]) for one in app.channel["images"]}
     app.region.push_chart(archive, app.name)
@@ -84,6 +97,7 @@ def test_chart_is_received_rolled_out_and_rolled_back(region: Region, cleanup: E
 
     old_digests = publish(app, old, old_archive)
     review = app.approve(old)
+    assert "! images" not in review, review
     app.deploy("a", old)
     app.wait_for(old, "RolledOut")
     assert_runs(old_digests)
@@ -94,7 +108,7 @@ def test_chart_is_received_rolled_out_and_rolled_back(region: Region, cleanup: E
     new_digests = publish(app, new, new_archive)
     review = app.approve(new)
     print(review)
-    assert "Images missing" not in review and "Images that the values do not set" not in review
+    assert "! images" not in review and "Images missing" not in review
     follow = cleanup.enter_context(app.start_deploy("a", new, "--follow"))
     app.wait_for_soak(new)
     assert_runs(new_digests)

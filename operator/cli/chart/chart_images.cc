@@ -82,6 +82,9 @@ ChartFindings FindUnreleasedImages(const ChartComparison& charts, const std::vec
     // Without a mapping, the render lacks the values that tenants set the images with.
     findings.push_back({charts.mapped.images.empty() || accepted.contains(image) ? "" : kAcceptImages,
                         fmt::format("{} in {}", image, fmt::join(names, ", "))});
+  const auto is_new = [](const ChartFinding& one) { return !one.name.empty(); };
+  if (std::ranges::any_of(findings, is_new))
+    findings.back().details = {"to add them to the channel, run `kubectl rempart release channel` on this version"};
   return findings;
 }
 

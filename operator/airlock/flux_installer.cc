@@ -19,8 +19,7 @@ bool HasImage(const api::FluxRelease& flux, const api::ReleaseImage& image) {
 bool HasValuesOfAnother(const FluxInstaller::Observation& observed) {
   const api::FluxRelease& flux = observed.flux;
   const api::Release& given = observed.given;
-  const bool has_all_images =
-      std::ranges::all_of(given.images, [&](const auto& image) { return HasImage(flux, image); });
+  const bool has_all_images = HasAllImages(flux, given);
   for (const std::string& digest : flux.digests) {
     const bool is_own = std::ranges::count(given.images, digest, &api::ReleaseImage::digest) > 0;
     for (const api::ReleasePtr& other : observed.stores.ReleasedWith(digest)) {
@@ -42,6 +41,10 @@ bool HasAttemptedChart(const api::FluxRelease& flux, const api::Release& release
   if (!release.chart || status.chart_version.empty()) return false;
   return status.chart_digest.empty() ? CompareVersions(status.chart_version, release.chart->chart_version) == 0
                                      : status.chart_digest == release.chart->digest;
+}
+
+bool HasAllImages(const api::FluxRelease& flux, const api::Release& release) {
+  return std::ranges::all_of(release.images, [&](const api::ReleaseImage& image) { return HasImage(flux, image); });
 }
 
 void FluxInstaller::TrackAssignment(const Observation& observed) {

@@ -13,6 +13,8 @@ namespace rempart::airlock {
 
 // Whether the HelmRelease's last attempt had the release's chart. False for a release without one. Pure.
 bool HasAttemptedChart(const api::FluxRelease& flux, const api::Release& release);
+// Whether its spec.values names each image of the release. Pure.
+bool HasAllImages(const api::FluxRelease& flux, const api::Release& release);
 
 class FluxInstaller {
  public:

@@ -110,8 +110,10 @@ bool HelmInstallation::HasAttempted(const api::Release& release) const {
 
 std::string HelmInstallation::FindAttempted() const {
   if (!flux_) return report_ ? report_->release : "";
-  // A chart that several releases share does not tell which of them it was.
-  const auto releases = memory_.stores.ReleasedWith(ChartKey(flux_->status.chart_digest));
+  auto releases = memory_.stores.ReleasedWith(ChartKey(flux_->status.chart_digest));
+  // Several releases can share a chart. Only the images in spec.values tell them apart.
+  if (releases.size() > 1)
+    std::erase_if(releases, [&](const api::ReleasePtr& one) { return !HasAllImages(*flux_, *one); });
   return releases.size() == 1 ? releases.front()->meta.key.name : "";
 }
 

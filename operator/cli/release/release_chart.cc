@@ -237,7 +237,7 @@ class ChartReviewer {
           {"Not checked", {{"violations", "the region's rules are unavailable: " + region_.error().message}}});
     std::string advice = ProposeStop(charts.after);
     if (!FindDeletedByRollback(charts.before, charts.after).empty())
-      advice += "  A namespace with a new claim or CRD keeps this release, instead of rolling back and losing it.\n";
+      advice += "  A namespace with a new CRD, or a claim that opted out, keeps this release instead of losing it.\n";
     return ReviewedChart{fmt::format("Chart {}{}:\n{}{}{}", chart.chart_version, since, warnings_,
                                      review->Describe(arguments_.all), advice),
                          review->NamesToAccept(), RecordOfSettings(settings, charts.after.files)};

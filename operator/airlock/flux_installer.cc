@@ -48,23 +48,23 @@ bool HasAllImages(const api::FluxRelease& flux, const api::Release& release) {
 }
 
 void FluxInstaller::TrackAssignment(const Observation& observed) {
-  const bool is_blocked = observed.flux.status.phase == FluxPhase::kBlocked;
   if (release_ != observed.given.meta.key.name) {
     // The last plan assigned it.
     if (!release_.empty()) assigned_ = std::chrono::floor<std::chrono::seconds>(last_observed_);
-    was_blocked_ = release_.empty() ? is_blocked : is_blocked_;
-    was_installed_ = false;
+    was_blocked_ = is_blocked_;
+    installed_.reset();
     release_ = observed.given.meta.key.name;
   }
-  is_blocked_ = is_blocked;
+  is_blocked_ = observed.flux.status.phase == FluxPhase::kBlocked;
   last_observed_ = observed.now;
 }
 
 std::optional<InstallFailure> FluxInstaller::FindFailure(const Observation& observed, bool is_attempt) const {
   const api::FluxStatus& status = observed.flux.status;
   // Once the release is installed, a failure comes from the tenant's own change.
-  if (was_installed_) return std::nullopt;
+  if (installed_) return std::nullopt;
   InstallFailure failure{.release = release_, .began = status.since};
+  if (!assigned_ && is_attempt) failure.installed_before = status.installed_before;
   if (status.phase == FluxPhase::kBlocked && !was_blocked_) {
     // Each update is blocked for a moment, until Flux has pulled the chart.
     failure.counts_from = std::max(status.since, assigned_.value_or(status.since)) + observed.fail_after;
@@ -73,7 +73,6 @@ std::optional<InstallFailure> FluxInstaller::FindFailure(const Observation& obse
   // With values from a ConfigMap, only the time tells this release's attempt from that of the one before.
   if (status.phase != FluxPhase::kFailed || !is_attempt || status.since < assigned_.value_or(WallTime{}))
     return std::nullopt;
-  if (!assigned_) failure.installed_before = status.installed_before;
   if (status.timed_out) failure.cause = InstallFailure::Cause::kTimeout;
   return failure;
 }
@@ -84,13 +83,14 @@ Installation FluxInstaller::Observe(const Observation& observed) {
   TrackAssignment(observed);
   const bool is_attempt =
       (!observed.given.chart || HasAttemptedChart(flux, observed.given)) && !HasValuesOfAnother(observed);
-  Installation installation{.phase = Installation::Phase::kPending, .failure = FindFailure(observed, is_attempt)};
+  Installation installation{
+      .phase = Installation::Phase::kPending, .installed = installed_, .failure = FindFailure(observed, is_attempt)};
   if (is_attempt && status.phase == FluxPhase::kReady) {
     // With values from a ConfigMap, this may still be about the release before.
     const bool has_images = std::ranges::any_of(observed.given.images,
                                                 [&](const api::ReleaseImage& image) { return HasImage(flux, image); });
-    was_installed_ = was_installed_ || has_images || status.since >= assigned_.value_or(WallTime::max());
-    return {};
+    if (!installed_ && (has_images || status.since >= assigned_.value_or(WallTime::max()))) installed_ = observed.now;
+    return {.installed = installed_};
   }
   const bool timed_out = installation.failure && installation.failure->cause == InstallFailure::Cause::kTimeout;
   if (is_attempt && (status.phase == FluxPhase::kRunning || timed_out))

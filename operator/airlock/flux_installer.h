@@ -38,7 +38,7 @@ class FluxInstaller {
   std::optional<WallTime> assigned_;  // when the namespace got it, if this process saw that
   WallTime last_observed_{};
   bool is_blocked_ = false, was_blocked_ = false;  // at the last observation; when the namespace got the release
-  bool was_installed_ = false;
+  std::optional<WallTime> installed_;
 };
 
 }  // namespace rempart::airlock

@@ -27,7 +27,7 @@ struct FollowerObservation {
   WallTime now;
   std::span<const std::shared_ptr<const api::Pod>> ended{};  // since the last observation, the oldest first
   bool has_new_chart = false;  // it runs a chart that has not rolled out, or has rolled back to one
-  bool installing = false;     // its installer is not done
+  bool installing = false;     // its installer has yet to install the release
   bool job_succeeded = false;  // a CronJob's Job is complete with the release
 };
 

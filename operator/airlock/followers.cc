@@ -190,7 +190,8 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   tracked.state.Observe(
       {source.child.get(),
        source.helm != nullptr && tracked.images.empty() ? source.child->image_digests.get() : tracked.digests, pods,
-       wave.fail_after, now, ended, (chart_is_new || rolled_back) && tracked.shows_chart, !source.installation.done(),
+       wave.fail_after, now, ended, (chart_is_new || rolled_back) && tracked.shows_chart,
+       !source.installation.done() && !source.installation.installed,
        source.child && HasSucceededJob(*source.child, tracked)},
       follower);
   if (chart_is_new && tracked.shows_chart)

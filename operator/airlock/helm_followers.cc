@@ -61,10 +61,12 @@ std::pair<Installation, TaskProgress> Followers::AskInstaller(const api::Airlock
                                   ? helm.ReportOf(*release)
                                   : tracked.flux.Observe({*flux, *release, airlock, memory_.stores, fail_after, now});
   if (!given) tracked.flux = {};  // it has not seen when the namespace got its release
+  if (tasks.failure && tasks.failure->began > installation.installed.value_or(WallTime::max())) tasks.failure.reset();
   if (tasks.is_running) installation.phase = Installation::Phase::kRunning;
   installation.attempted = helm.FindAttempted();
-  installation.risks_claims =
-      flux != nullptr && flux->uninstalls_on_failure && !memory_.helm.ClaimsOf(helm.key()).empty();
+  installation.risks_claims = flux != nullptr && flux->uninstalls_on_failure &&
+                              (!memory_.helm.ClaimsOf(helm.key()).empty() ||
+                               std::ranges::any_of(helm.workloads(), &api::Child::deletes_claims));
   if (installation.risks_claims && installation.done())
     installation.message = "HelmRelease " + flux->meta.key.ToString() +
                            " would delete claims if an upgrade failed: set upgrade.remediation.strategy to rollback";
@@ -83,14 +85,21 @@ void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallat
   const auto given = memory_.stores.releases.Get({"", memory_.assignments.Get(PlainKey(*first)).value_or("")});
   auto [installation, tasks] = AskInstaller(airlock, helm, given, wave, now);
 
-  const Installation shared{
-      .phase = installation.phase, .message = installation.message, .risks_claims = installation.risks_claims};
+  const Installation shared{.phase = installation.phase,
+                            .message = installation.message,
+                            .risks_claims = installation.risks_claims,
+                            .installed = installation.installed};
+  const bool has_installer = given && helm.HasInstaller(*given);
+  const bool is_installed =
+      has_installer && given->chart && shared.done() && (helm.flux() == nullptr || shared.installed);
   const auto observe = [&](const cache::ChildPtr& child, const Follower* anchor, bool is_upgrading) {
     Follower follower = Observe(airlock,
                                 {PlainKey(*child), child->meta, channel, wave, nullptr, child, &helm, anchor, shared,
                                  is_upgrading && tracked.was_ready},
                                 now);
     tracked.progressed = std::max(tracked.progressed, follower.progressed);
+    follower.installation.left_over =
+        is_installed && child->helm->is_kept && !follower.runs.empty() && follower.runs != follower.given;
     return follower;
   };
   Follower anchor = observe(first, nullptr, true);
@@ -116,21 +125,22 @@ void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallat
     installation.outlasted_timeout = helm.flux()->status.is_stalled && all_ready && !tasks.is_running && !tasks.failure;
   }
   installation.failure = ChooseFailure(std::move(installation.failure), std::move(tasks.failure));
-  if (helm.flux() == nullptr && !installation.failure && installation.done())
+  if (!has_installer && !installation.failure && installation.done())
     installation.failure = FindIncompleteUpgrade(helm, anchor, fail_after);
+  installation.left_over = anchor.installation.left_over;
   anchor.installation = std::move(installation);
   anchor.data = helm.FindNewestData();
   followers.push_back(std::move(anchor));
 }
 
 // Helm goes on after the API server has rejected one object, and nothing else tells of a plain `helm upgrade` that
-// failed.
+// failed. A workload that the chart itself keeps may have been dropped. One that the operator retains still counts.
 std::optional<InstallFailure> Followers::FindIncompleteUpgrade(const HelmInstallation& helm, const Follower& anchor,
                                                                Duration fail_after) const {
   std::vector<std::pair<std::string, const Tracked*>> managed;
   for (const cache::ChildPtr& child : helm.workloads())
     if (const auto it = tracked_.find(PlainKey(*child));
-        it != tracked_.end() && !child->helm->release.empty() && !child->helm->is_kept)
+        it != tracked_.end() && !child->helm->release.empty() && (!child->helm->is_kept || child->deletes_claims))
       managed.emplace_back(it->first.name, &it->second);
   const auto upgraded = std::ranges::find_if(managed, [&](const auto& one) {
     return one.second->shows_chart && one.second->runs == anchor.given && !one.second->came_from.empty();

@@ -41,6 +41,8 @@ class HelmInstallation {
   TaskProgress TasksOf(const api::Release& release) const;
   // What `release deploy` reports of the release. Done if it reports nothing: only the workloads tell then.
   Installation ReportOf(const api::Release& release) const;
+  // Whether the HelmRelease or a report speaks of the release.
+  bool HasInstaller(const api::Release& release) const { return flux_ || HasAttempted(release); }
   // The release of the installer's last attempt; "" if that is not known.
   std::string FindAttempted() const;
   std::optional<DeletableData> FindNewestData() const;

@@ -74,6 +74,14 @@ FluxAttempt FindFluxAttempt(kube::View status, bool test_failed) {
   return attempt;
 }
 
+WallTime LastInstalled(kube::View status) {
+  WallTime last{};
+  status["history"].ForEachElement([&](kube::View snapshot) {
+    if (snapshot["status"].Str() == "deployed") last = std::max(last, FluxTime(snapshot["lastDeployed"]));
+  });
+  return last;
+}
+
 Duration FluxTimeout(kube::View spec, std::string_view action) {
   return ParseDuration(spec[action]["timeout"].Str(spec["timeout"].Str("5m"))).value_or(Duration::max());
 }
@@ -90,9 +98,12 @@ bool ReadFluxFailure(kube::View spec, kube::View status, FluxStatus& read) {
   if (!attempt.snapshot && !is_remediated && ready["reason"].Str() != failed["reason"].Str()) return false;
   read.message = CleanText(failed["message"].Str(), kMaxFluxMessage);
   read.since = FluxTime(attempt.snapshot ? attempt.snapshot["lastDeployed"] : ready["lastTransitionTime"]);
+  // Older versions of Flux have only the condition's time, which stays if the same failure repeats.
+  const Duration took =
+      std::max<Duration>(ParseDuration(status["lastAttemptedReleaseActionDuration"].Str()).value_or(Duration::zero()),
+                         FluxTime(failed["lastTransitionTime"]) - read.since);
   read.timed_out = attempt.is_latest && !test_failed && !is_remediated &&
-                   FluxTime(failed["lastTransitionTime"]) - read.since >=
-                       FluxTimeout(spec, status["lastAttemptedReleaseAction"].Str());
+                   took >= FluxTimeout(spec, status["lastAttemptedReleaseAction"].Str());
   read.is_stalled = FindFluxCondition(status, "Stalled")["status"].Str() == "True";
   read.installed_before = attempt.installed_before;
   return true;
@@ -111,13 +122,13 @@ FluxStatus ReadFluxStatus(kube::View object, std::int64_t generation) {
     read.message = "it is suspended";
   } else if (has_attempted && state == "True") {
     read.phase = kReady;
-    status["history"].ForEachElement(
-        [&](kube::View one) { read.since = std::max(read.since, FluxTime(one["lastDeployed"])); });
+    read.since = LastInstalled(status);
   } else if (has_attempted && ReadFluxFailure(spec, status, read)) {
     read.phase = kFailed;
   } else if (state == "False" && reason != "DependencyNotReady" && reason != "HealthCheckCanceled") {
     read.phase = kBlocked;
     read.since = FluxTime(ready["lastTransitionTime"]);
+    read.installed_before = LastInstalled(status);
   } else if (has_attempted && state == "Unknown") {
     read.phase = kRunning;
   } else if (state.empty()) {

@@ -11,6 +11,7 @@
 #include "operator/airlock/release/release_status.h"
 #include "operator/airlock/release/terms.h"
 #include "operator/airlock/rollout/version.h"
+#include "operator/api/images.h"
 #include "src/base/hex.h"
 #include "src/base/printable.h"
 #include "src/oci/helm_chart.h"

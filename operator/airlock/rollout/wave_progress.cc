@@ -229,7 +229,8 @@ class WaveStep {
     }
     if (wave_.soak_started || wave_.state == WaveState::kDone) return leave_out(ReasonOf(follower, release_));
     const bool assigned = follower.given == release_ || follower.runs == release_;
-    if (!assigned && follower.installation.risks_claims) return leave_out(ReasonOf(follower, release_));
+    if (assigned ? follower.installation.left_over : follower.installation.risks_claims)
+      return leave_out(ReasonOf(follower, release_));
     // A suspect gets the time to fail first, and so does an installer that is at work or in trouble.
     const bool is_suspect = ChangedByRelease(follower) && (IsSuspect(follower, wave_) || follower.crashing);
     const bool may_fail =
@@ -462,6 +463,7 @@ bool IsOverdue(const Follower& follower, const WaveRule& rule, Deadlines& deadli
 }
 
 std::string ReasonOf(const Follower& follower, const std::string& release) {
+  if (follower.installation.left_over && follower.given == release) return "LeftOver";
   if (follower.installation.running() && follower.given == release && follower.ready) return "Installing";
   if (!follower.installation.done() && follower.given == release && follower.ready) return "WaitsForOwner";
   if (follower.runs != release && follower.obstacle != Obstacle::kReverted) {

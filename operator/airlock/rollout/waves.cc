@@ -304,13 +304,18 @@ class Round {
       one.now.message += Say(language_, "; the previous release has no chart, so roll this chart back with Helm",
                              " ; la version précédente n'a pas de chart : annulez celui-ci avec Helm");
     const auto waiter = std::ranges::find_if(followers_, [&](const Follower& follower) {
-      return follower.owner_writes && follower.runs == one.name() && (blocks(follower) || keeps_pod(follower));
+      return follower.owner_writes && !follower.installation.left_over && follower.runs == one.name() &&
+             (blocks(follower) || keeps_pod(follower));
     });
     if (target != nullptr && one.release->has_chart && target->release->has_chart && waiter != followers_.end())
       one.now.message +=
           Say(language_, "; the rollback waits for Flux or `kubectl rempart release deploy` in namespace {}",
               " ; le retour arrière attend Flux ou `kubectl rempart release deploy` dans l'espace de noms {}",
               waiter->key.ns);
+    else if (keeper != followers_.end() && keeper->installation.left_over)
+      one.now.message += Say(language_, "; the rollback waits until you delete {}, which the chart no longer has",
+                             " ; le retour arrière attend la suppression de {}, que le chart ne contient plus",
+                             keeper->key.ToString());
     else if (!is_writing && keeper != followers_.end())
       one.now.message += Say(
           language_, "; the rollback waits for pod {}/{} of {} ({}): delete it if its controller does not replace it",

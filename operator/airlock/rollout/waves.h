@@ -73,14 +73,16 @@ struct Installation {
   };
 
   Phase phase = Phase::kDone;
-  std::string message{};  // the installer's own, unless it is done
+  std::string message{};   // the installer's own, unless it is done
+  bool left_over = false;  // the installed chart lacks this workload, and Helm kept it
+  // Flux would uninstall the chart, with its claims, if an upgrade failed. So the namespace gets none.
+  bool risks_claims = false;
+  std::optional<WallTime> installed{};  // when Flux was first seen to have installed it: later changes are the tenant's
   // On one workload of each Helm release.
   std::optional<InstallFailure> failure{};
   std::optional<kube::ObjectKey> failed_helm_release{};  // the HelmRelease that reports a failure
   bool outlasted_timeout = false;                        // Flux has given up waiting, and all is ready now
   std::string attempted{};  // the release of the installer's last attempt, if that is known
-  // Flux would uninstall the chart, with its claims, if an upgrade failed. So the namespace gets none.
-  bool risks_claims = false;
 
   bool done() const { return phase == Phase::kDone; }
   bool running() const { return phase == Phase::kRunning; }

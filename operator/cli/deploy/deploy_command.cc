@@ -137,10 +137,18 @@ class Deployer {
     const bool any_follows = !names.empty();
     if (!any_follows) {
       const std::string repository = due.chart.substr(0, due.chart.find('@'));
-      auto installed = storage_.ReleasesOfChart(repository.substr(repository.rfind('/') + 1));
+      const auto installed = storage_.ReleasesOfChart(repository.substr(repository.rfind('/') + 1));
       if (!installed) return Fail(installed.error());
       if (installed->contains(due.helm_release)) return due.helm_release;
-      names = *std::move(installed);
+      // A generic chart also installs other applications. The registry and the path may differ until now.
+      const auto image_name = [](std::string_view image) {
+        const std::string_view path = api::ImageRepository(image);
+        return path.substr(path.rfind('/') + 1);
+      };
+      for (const HelmWorkload& one : *workloads)
+        if (installed->contains(one.helm_release) &&
+            std::ranges::find_first_of(one.images, due.images, {}, image_name, image_name) != one.images.end())
+          names.insert(one.helm_release);
       for (const HelmWorkload& one : *workloads)
         if (!one.channel.empty()) names.erase(one.helm_release);
     }
@@ -164,8 +172,7 @@ class Deployer {
                                      "-n {} sh.helm.release.v1.{}.v{}",
                                      what, ns_.name(), installed.name, pending.number)));
     };
-    if (!report || report->phase != DeployPhase::kRunning || report->revision != pending.number || arguments_.dry_run)
-      return advise();
+    if (!report || report->revision != pending.number || arguments_.dry_run) return advise();
     context_.Show(what + ": checking that the command which began it has ended\n");
     context_.clock().SleepFor(kHeartbeatLost, {});
     const auto due = ns_.ReadDue(arguments_.airlock, arguments_.channel);
@@ -194,7 +201,7 @@ class Deployer {
       words.push_back("--values=" + *file);
     }
     words.insert(words.end(), values.flags.begin(), values.flags.end());
-    AddSetFlags(*images, "", words);
+    AddSetFlags(*images, words);
     if (arguments_.dry_run) words.emplace_back("--dry-run=server");
     return words;
   }
@@ -260,9 +267,10 @@ class Deployer {
     return helm_.run(command);
   }
 
-  void WarnOfLeftovers(const std::string& name, int revision, const TenantValues& values, const Words& claims) {
+  void WarnOfLeftovers(const std::string& name, int revision, const DueRelease& due, const TenantValues& values,
+                       const Words& claims) {
     const auto after = values.before.is_null() ? Json() : storage_.Values(name, revision);
-    if (const std::string dropped = after ? ListDroppedValues(values, *after) : ""; !dropped.empty())
+    if (const std::string dropped = after ? ListDroppedValues(values, *after, due) : ""; !dropped.empty())
       context_.Show(fmt::format(
           "warning: these values are no longer set: {}. `helm get values {} -n {} --revision {}` prints them\n",
           dropped, name, ns_.name(), revision - 1));
@@ -290,8 +298,9 @@ class Deployer {
     if (!claims) return Unusable(Error(claims.error()).While("retain the claims"));
     // After that, a failure comes from the user's own change.
     const bool was_deployed = last != nullptr && last->phase == DeployPhase::kDeployed && last->release == due.release;
-    if (auto done = was_deployed ? Status() : ns_.Report(name, &report); !done) return Unusable(done.error());
-    const auto exit = was_deployed ? helm_.run(command) : RunWithHeartbeat(command, report);
+    if (was_deployed) report.phase = DeployPhase::kDeployed;
+    if (auto done = ns_.Report(name, &report); !done) return Unusable(done.error());
+    const auto exit = RunWithHeartbeat(command, report);
     const bool succeeded = exit == UserHelm::Exit::kSucceeded;
     // A typo in a flag must not roll back the other tenants. Helm records a revision once it changes the cluster.
     const auto is_new_failure = [&](const HelmRevision& one) {
@@ -309,7 +318,7 @@ class Deployer {
       return Refused(reported_failure_
                          ? fmt::format("Helm failed to install {}, and its wave counts that as a failure", due.version)
                          : "Helm did not finish. The wave does not count that as a failure of the release");
-    WarnOfLeftovers(name, report.revision, values, *claims);
+    WarnOfLeftovers(name, report.revision, due, values, *claims);
     if (*running == 0)
       return Refused(fmt::format(
           "no workload of {} has an image of {}: give the channel's images their `values`, as `kubectl rempart release "

@@ -83,8 +83,10 @@ Result<TenantValues> ChooseValues(const HelmStorage& storage, const InstalledRel
                   installed.name, own.empty() ? "" : " (" + ListPaths(own) + ")")));
 }
 
-std::string ListDroppedValues(const TenantValues& values, const Json& after) {
-  return ListPaths(FindOtherValues(values.before, after));
+std::string ListDroppedValues(const TenantValues& values, const Json& after, const DueRelease& due) {
+  return ListPaths(FindDroppedValues(values.before, after,
+                                     ParseDueValues(due.values, manifest::YamlScalars::kKubernetes),
+                                     ParseDueValues(due.image_values, manifest::YamlScalars::kText)));
 }
 
 }  // namespace rempart::cli

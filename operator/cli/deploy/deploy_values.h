@@ -34,7 +34,8 @@ std::string RevisionDescription(const DueRelease& due);
 Result<TenantValues> ChooseValues(const HelmStorage& storage, const InstalledRelease& installed, const DueRelease& due,
                                   const HelmWords& flags);
 
-// Returns the paths of the earlier values that `after` lacks, for a message; "" for none.
-std::string ListDroppedValues(const TenantValues& values, const Json& after);
+// Returns the paths of the earlier values that `after` lacks, or takes from the channel instead, for a message; "" for
+// none.
+std::string ListDroppedValues(const TenantValues& values, const Json& after, const DueRelease& due);
 
 }  // namespace rempart::cli

@@ -4,10 +4,9 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
-
-#include "src/base/json_members.h"
 
 namespace rempart::cli {
 namespace {
@@ -31,12 +30,20 @@ std::string HelmPath(const std::string& parent, const std::string& name) {
   return (parent.empty() ? "" : parent + ".") + EscapedForHelm(name, R"([\\,.=\[])");
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): the JSON reader bounds the depth
-void AddOtherValues(const Json& values, const Json& known, const std::string& path, std::vector<std::string>& paths) {
-  if (!values.is_object() && !values.is_null() && known.is_null()) paths.push_back(path);
+using ValuesByPath = std::map<std::string, Json>;
+
+// NOLINTNEXTLINE(misc-no-recursion): the readers of JSON and YAML bound the depth
+void AddByPath(const Json& values, const std::string& path, ValuesByPath& found) {
+  if (!values.is_object() && !path.empty()) found.emplace(path, values);
   if (!values.is_object()) return;
-  for (const auto& [name, value] : values.items())
-    AddOtherValues(value, ValueAt(known, {name.c_str()}), HelmPath(path, name), paths);
+  for (const auto& [name, value] : values.items()) AddByPath(value, HelmPath(path, name), found);
+}
+
+// A null is a value too: it removes the chart's default.
+ValuesByPath ByPath(const Json& values) {
+  ValuesByPath found;
+  AddByPath(values, "", found);
+  return found;
 }
 
 }  // namespace
@@ -62,16 +69,25 @@ HelmWords WithoutValues(const HelmWords& flags) {
   return others;
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): the YAML reader bounds the depth
-void AddSetFlags(const Json& values, const std::string& path, HelmWords& words) {
-  if (values.is_string()) words.push_back(fmt::format("--set-string={}={}", path, EscapedForHelm(values, R"([\\,{])")));
-  if (!values.is_object()) return;
-  for (const auto& [name, value] : values.items()) AddSetFlags(value, HelmPath(path, name), words);
+void AddSetFlags(const Json& values, HelmWords& words) {
+  for (const auto& [path, value] : ByPath(values))
+    if (value.is_string()) words.push_back(fmt::format("--set-string={}={}", path, EscapedForHelm(value, R"([\\,{])")));
 }
 
 std::vector<std::string> FindOtherValues(const Json& values, const Json& known) {
+  return FindDroppedValues(values, known, Json(), Json());
+}
+
+std::vector<std::string> FindDroppedValues(const Json& before, const Json& after, const Json& of_channel,
+                                           const Json& images) {
+  const ValuesByPath now = ByPath(after), defaults = ByPath(of_channel), skipped = ByPath(images);
   std::vector<std::string> paths;
-  AddOtherValues(values, known, "", paths);
+  for (const auto& [path, value] : ByPath(before)) {
+    const auto its = now.find(path), fallback = defaults.find(path);
+    const bool is_dropped =
+        its == now.end() || (its->second != value && fallback != defaults.end() && fallback->second == its->second);
+    if (is_dropped && !skipped.contains(path)) paths.push_back(path);
+  }
   return paths;
 }
 
@@ -86,11 +102,8 @@ bool SetsPath(const HelmWords& flags, const std::string& path) {
   return names(path);
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): the YAML reader bounds the depth
 bool IncludesValues(const Json& values, const Json& part) {
-  if (!part.is_object()) return values == part;
-  return std::ranges::all_of(
-      part.items(), [&](const auto& one) { return IncludesValues(ValueAt(values, {one.key().c_str()}), one.value()); });
+  return std::ranges::includes(ByPath(values), ByPath(part));
 }
 
 }  // namespace rempart::cli

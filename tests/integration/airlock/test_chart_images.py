@@ -28,7 +28,8 @@ def propose(values: Object, *images: str, files: Files | None = None, status: in
     for path, content in ({"Chart.yaml": "{apiVersion: v2, name: shop, version: 0.0.0}", "values.yaml": json.dumps(values),
                            "templates/apps.yaml": objects} | (files or {})).items():
         (chart / path).write_text(content.replace(".V.", ".Values."))
-    return run("kubectl-rempart", "release", "channel", package(chart, "1.0.0", "2.0.0"), "-o", "json", env={"KUBECONFIG": chart / "none"}, status=status)
+    archive = package(chart, "1.0.0", "2.0.0")
+    return run("kubectl-rempart", "release", "channel", archive, "-o", "json", env={"KUBECONFIG": chart / "none"}, status=status)
 
 
 @pytest.mark.parametrize(("values", "images", "expected"), [
@@ -37,7 +38,8 @@ def propose(values: Object, *images: str, files: Files | None = None, status: in
     ({"image": "acme/web", "imageTag": "3"}, ["{{ .V.image }}:{{ .V.imageTag }}"], {"acme/web": {"image": WHOLE, "imageTag": PINNED}}),
     ({"global": {"registry": "vendor.example", "tag": "3"}, "a": {"repository": "acme/a", "tag": ""}, "b": {"repository": "acme/b", "tag": ""}},
      [f"{{{{ .V.global.registry }}}}/{{{{ .V.{one}.repository }}}}:{{{{ .V.{one}.tag | default .V.global.tag }}}}" for one in "ab"],
-     {f"acme/{one}": {"global.registry": "{registry}", "global.tag": "{tag}", f"{one}.repository": "{repository}", f"{one}.tag": PINNED} for one in "ab"}),
+     {f"acme/{one}": {"global.registry": "{registry}", "global.tag": "{tag}", f"{one}.repository": "{repository}", f"{one}.tag": PINNED}
+      for one in "ab"}),
     ({"one": {"repository": "acme/web", "tag": "3"}, "two": {"repository": "acme/web", "tag": "3"}},
      ["{{ .V.one.repository }}:{{ .V.one.tag }}", "{{ .V.two.repository }}:{{ .V.two.tag }}"],
      {"acme/web": {"one.repository": WHOLE, "one.tag": PINNED, "two.repository": WHOLE, "two.tag": PINNED}}),
@@ -85,7 +87,8 @@ def test_channel_says_what_to_write_for_an_image_without_a_value() -> None:
 @pytest.fixture(scope="module")
 def region() -> Iterator[Region]:
     with ExitStack() as stack:
-        started = Region(stack, "charts-images", {"enforcement": "Enforce", "images": {"requireRelease": True}, "network": {"allowExternalName": False}})
+        spec = {"enforcement": "Enforce", "images": {"requireRelease": True}, "network": {"allowExternalName": False}}
+        started = Region(stack, "charts-images", spec)
         stack.enter_context(started.cluster.start_operator(as_chart=True))
         yield started
 
@@ -110,7 +113,7 @@ def test_review_stops_what_the_chart_does_not_name(region: Region) -> None:
     pinned = {"charts/db/templates/db.yaml": template(workload("StatefulSet", "db", chart_pod(
         DB_IMAGE + "{{ if not .Values.image.digest }}@sha256:" + 64 * "b" + "{{ end }}")))}
     for version, files, *texts in (
-            ("1.1.0", db_values(app, repository="vendor.example/legacy/db"), "the chart names vendor.example/legacy/db, and the release has acme/named/db"),
+            ("1.1.0", db_values(app, repository="vendor.example/legacy/db"), "names vendor.example/legacy/db, and the release has acme/named/db"),
             ("1.2.0", db_values(app, repository="other.example/acme/named/db"), "has moved it from vendor.example/acme/named/db to other.example"),
             ("1.3.0", more, "! images: acme/more:latest in Deployment/more", "acme/more:latest may not be the image"),
             ("1.4.0", pinned, "the chart names sha256:bbbb")):
@@ -168,7 +171,8 @@ def test_lookup_needs_acceptance_only_if_it_is_used_and_has_changed(region: Regi
     app = App(region, "looks", "a")
 
     def chart(secret: str = "a", other: str = "a", enabled: str = "false") -> Files:
-        return {"templates/_helpers.tpl": f'{{{{ define "secret" }}}}{{{{ lookup "v1" "Secret" .Release.Namespace "{secret}" | len }}}}{{{{ end }}}}\n'
+        lookup = f'lookup "v1" "Secret" .Release.Namespace "{secret}"'
+        return {"templates/_helpers.tpl": f'{{{{ define "secret" }}}}{{{{ {lookup} | len }}}}{{{{ end }}}}\n'
                                           f'{{{{ define "other" }}}}{other}{{{{ end }}}}\n',
                 "templates/uses.yaml": '# {{ include "secret" . }}',
                 "templates/optional.yaml": f'{{{{ if {enabled} }}}}# {other} {{{{ lookup "v1" "Pod" "" "" | len }}}}{{{{ end }}}}'}
@@ -186,7 +190,8 @@ def test_review_respects_the_exceptions_of_its_namespaces(region: Region) -> Non
     app.offer("1.0.0", {"templates/more.yaml": template(service)})
     region.api.create_namespace("unrelated", {"rempart.dev/region": "france"})
     for namespace, is_asked in (("unrelated", True), ("excepted-a", False)):
-        region.cluster.rempart("exception", "add", "france", "--rule", "RP-501", "-n", namespace, "--workload", "mail", "--for", "1h", "--reason", "mail")
+        region.cluster.rempart("exception", "add", "france", "--rule", "RP-501", "-n", namespace, "--workload", "mail", "--for", "1h",
+                               "--reason", "mail")
         names, review = to_accept(app, "1.0.0")
         assert ("RP-501" in names) == is_asked, review
     has(review, "RP-501: an exception allows this in excepted-a;")

@@ -63,7 +63,7 @@ def test_crashing_subchart_fails_the_canary_and_its_pod_is_replaced_under_a_budg
     has(production.output(), "1.1.0 has failed: namespace blog-prod is to run 1.0.0")
     app.wait_for("1.1.0", "GoingBack", "the rollback waits for Flux")
     has(" ".join(region.cluster.rempart("status", status=None).output.split()),
-        "The rollback of blog-1.1.0 has not finished. Namespace blog-canary waits for Flux, or for somebody to run")
+        "The rollback of blog-1.1.0 has not finished", "waits for Flux or `kubectl rempart release deploy` in namespace blog-canary")
     plain_upgrade(app, "canary", "1.0.0")
     app.wait_for_pod("canary", app.image("db", "db-1.0.0"))
     app.wait_for("1.1.0", "WentBack")
@@ -229,7 +229,30 @@ def test_plain_helm_deletes_no_claim_unless_it_opted_out(region: Region, major: 
         wait_for_annotation("data")
         region.cluster.run(app.helm, "rollback", app.name, revision, "-n", namespace, env=app.env)
         assert claim_uid(app, "data") == before
-    region.cluster.kubectl("delete", "pvc/data", "-n", namespace, "--as=tenant")
+    if major == 3:
+        region.cluster.kubectl("delete", "pvc/data", "-n", namespace, "--as=tenant")
+    else:  # as the manual warns
+        for words in (("rollback", app.name, 1), ("uninstall", app.name)):
+            region.cluster.run(app.helm, *words, "-n", namespace, env=app.env)
+    app.api.wait_for_deletion("PersistentVolumeClaim", "data", namespace)
+
+
+def test_statefulset_that_would_take_its_claims_along_is_retained_and_named(region: Region) -> None:
+    app = App(region, "queue", "canary")
+    app.roll_out("1.0.0", "canary")
+    queue = workload("StatefulSet", "queue", chart_pod(WEB_IMAGE), labels=LABELS)
+    queue["spec"] |= {"volumeClaimTemplates": [claim("data")], "persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"}}
+    app.offer("1.1.0", {"templates/queue.yaml": template(queue)})
+    app.approve("1.1.0")
+    app.deploy("canary", "1.1.0")
+    app.api.wait_for("Pod", "queue-0", namespace="queue-canary")
+    app.release("abort", "queue-1.1.0")
+    app.wait_for_due("canary", "1.0.0")
+    app.deploy("canary")
+    app.wait_for("1.1.0", "GoingBack", "waits until you delete queue-canary/statefulset/queue")
+    assert claim_uid(app, "data-queue-0")
+    region.cluster.kubectl("delete", "statefulset/queue", "-n", "queue-canary")
+    app.wait_for("1.1.0", "Aborted")
 
 
 def test_rollback_has_the_earlier_values_and_no_value_is_dropped_silently(region: Region, cleanup: ExitStack, work: Path) -> None:

@@ -9,7 +9,7 @@ from stand_ins import SCHEDULER
 
 from lib.api import Object, condition, field, load
 from lib.charts import package
-from lib.layered_chart import chart_pod, claim, layered_chart, migration, template
+from lib.layered_chart import LABELS, WEB_IMAGE, chart_pod, claim, layered_chart, migration, template
 from lib.pages import yaml_block
 from lib.workloads import workload
 
@@ -173,7 +173,9 @@ def test_timeout_below_fail_after_does_not_fail_slow_pods(region: FluxRegion) ->
 def test_new_values_wait_for_flux_and_a_tenants_own_mistake_fails_no_release(region: FluxRegion) -> None:
     app = FluxApp(region, "tune", "canary")
     app.commit(*app.recipe("canary"))
-    app.ship("1.0.0", {path: "{{ if .Values.bad }}\n" + text + "\n{{ end }}" for path, text in REJECTED.items()})
+    web = workload("Deployment", "web", chart_pod(WEB_IMAGE, {"args": ["{{ .Values.crash }}"]}, schedulerName=SCHEDULER), labels=LABELS)
+    rejected = {path: "{{ if .Values.bad }}\n" + text + "\n{{ end }}" for path, text in REJECTED.items()}
+    app.ship("1.0.0", rejected | {"templates/web.yaml": template(web)})
     app.wait_for("1.0.0", "RolledOut")
     app.api.patch("Kustomization", "tune", {"spec": {"suspend": True}}, HOME)
     app.channel["chart"]["values"] = {"level": 2}
@@ -190,5 +192,8 @@ def test_new_values_wait_for_flux_and_a_tenants_own_mistake_fails_no_release(reg
 
     set_values("bad: true")
     app.wait_for("1.0.1", "RollingOut", "Helm upgrade failed")
-    set_values("bad: false")
+    region.stand_ins.unready.add(app.web_digest("1.0.0"))
+    set_values("crash: true")
+    app.api.wait_for("Release", "tune-1.0.1", lambda one: field(one, "status.waves.0.excused") == ["tune-canary/deployment/web"])
+    region.stand_ins.unready.clear()
     app.wait_for("1.0.1", "RollingOut", "wave canary is soaking")

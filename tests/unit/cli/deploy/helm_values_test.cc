@@ -15,7 +15,14 @@ TEST(WithoutValues, RemovesEachFormOfAFlagWithItsArgument) {
 
 TEST(FindOtherValues, NamesThemAsSetDoes) {
   const Json values = Json::parse(R"({"a": {"b": 1, "c.d": [2]}, "e": false, "f": null})");
-  EXPECT_EQ(FindOtherValues(values, Json::parse(R"({"a": {"b": 7}})")), (HelmWords{R"(a.c\.d)", "e"}));
+  EXPECT_EQ(FindOtherValues(values, Json::parse(R"({"a": {"b": 7}})")), (HelmWords{R"(a.c\.d)", "e", "f"}));
+}
+
+TEST(FindDroppedValues, AlsoThoseThatFallBackToTheChannels) {
+  const Json before = {{"gone", 1}, {"edited", 1}, {"replicas", 5}, {"tag", "1"}};
+  const Json after = {{"edited", 2}, {"replicas", 1}, {"tag", "2"}};
+  EXPECT_EQ(FindDroppedValues(before, after, {{"replicas", 1}, {"tag", "2"}}, {{"tag", "2"}}),
+            (HelmWords{"gone", "replicas"}));
 }
 
 TEST(SetsPath, ByItsNameOrAMapAboveIt) {

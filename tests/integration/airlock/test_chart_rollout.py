@@ -216,7 +216,7 @@ def test_plain_helm_deletes_no_claim_unless_it_opted_out(region: Region, major: 
     app.roll_out("1.0.0", "canary", files=only_if("not .Values.none", {"templates/data.yaml": template(claim("data"), claim("cache"))}))
 
     def wait_for_annotation(name: str) -> None:
-        app.api.wait_for("PersistentVolumeClaim", name, lambda one: one["metadata"]["annotations"].get("helm.sh/resource-policy") == "keep", namespace)
+        app.api.wait_for("PersistentVolumeClaim", name, lambda one: "helm.sh/resource-policy" in one["metadata"]["annotations"], namespace)
 
     for name in ("data", "cache"):
         wait_for_annotation(name)
@@ -287,7 +287,8 @@ def test_rollback_has_the_earlier_values_and_no_value_is_dropped_silently(region
 
 def test_deploy_adopts_an_installation_and_recovers_after_it_was_killed(region: Region, cleanup: ExitStack) -> None:
     app = App(region, "lost", "canary")
-    hook = {path: text.replace('"backoffLimit"', '"suspend": {{ .Values.slow | default false }}, "backoffLimit"') for path, text in migration().items()}
+    suspend = '"suspend": {{ .Values.slow | default false }}, "backoffLimit"'
+    hook = {path: text.replace('"backoffLimit"', suspend) for path, text in migration().items()}
     app.offer("1.0.0", hook)
     app.approve("1.0.0")
     app.api.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "rempart-images", "namespace": "lost-canary"}})

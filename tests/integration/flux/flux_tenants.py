@@ -48,8 +48,9 @@ class FluxRegion(Region):
             bind(self, "ClusterRoleBinding", "cluster-admin", name, HOME)
             private = temp_dir(name)  # kustomize-controller deletes old folders in TMPDIR
             # By default they listen on every interface.
-            controller = Process(name, folder / "bin" / name, "--metrics-addr=0", "--health-addr=0", "--requeue-dependency=2s", "--max-retry-delay=5s",
-                                 env={"KUBECONFIG": self.cluster.account_kubeconfig(name, HOME), "RUNTIME_NAMESPACE": HOME, "HOME": private, "TMPDIR": private})
+            flags = ("--metrics-addr=0", "--health-addr=0", "--requeue-dependency=2s", "--max-retry-delay=5s")
+            env = {"KUBECONFIG": self.cluster.account_kubeconfig(name, HOME), "RUNTIME_NAMESPACE": HOME, "HOME": private, "TMPDIR": private}
+            controller = Process(name, folder / "bin" / name, *flags, env=env)
             stack.callback(controller.kill)  # a graceful stop waits for Helm
         stack.enter_context(self.cluster.start_operator(as_chart=True))
 
@@ -74,7 +75,7 @@ class FluxApp(App):
         return source, release
 
     def commit(self, *objects: Object) -> None:
-        # Unquoted, as in the manual: the values are substituted as a map.
+        # Not JSON: the values must stay unquoted, to be substituted as a map.
         text = yaml.safe_dump_all(objects, width=1000).encode()
         archive = io.BytesIO()
         with tarfile.open(fileobj=archive, mode="w:gz") as tar:

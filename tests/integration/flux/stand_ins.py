@@ -13,6 +13,7 @@ from lib.api import Api, ApiError, Object, field
 from lib.paths import temp_dir
 
 SCHEDULER = "stand-in"
+MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 
 
 def timestamp() -> str:
@@ -68,7 +69,7 @@ class StandIns:
             return
 
         def get(path: str) -> bytes:
-            request = urllib.request.Request(f"http://{host}/v2/{repository}/{path}", headers={"Accept": "application/vnd.oci.image.manifest.v1+json"})
+            request = urllib.request.Request(f"http://{host}/v2/{repository}/{path}", headers={"Accept": MANIFEST})
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
                 return response.read()
 
@@ -92,8 +93,8 @@ class StandIns:
                 self._set_status(pod, "Failed", False, {"terminated": {"exitCode": 1, "reason": "Error"}})
             elif not of_job and digest in self.unready:
                 self._set_status(pod, "Running", False, running)
-            self._api.call("POST", self._api.path("Pod", meta["name"] + "/binding", meta["namespace"]),
-                           {"apiVersion": "v1", "kind": "Binding", "metadata": {"name": meta["name"]}, "target": {"kind": "Node", "name": "fr-par-1-a"}})
+            binding = {"apiVersion": "v1", "kind": "Binding", "metadata": {"name": meta["name"]}, "target": {"kind": "Node", "name": "fr-par-1-a"}}
+            self._api.call("POST", self._api.path("Pod", meta["name"] + "/binding", meta["namespace"]), binding)
         elif not of_job and digest not in self.unready and field(pod, "status.containerStatuses.0.ready") is False:
             self._set_status(pod, "Running", True, running)
 

@@ -37,7 +37,8 @@ api::ReleasePtr Followers::FindUnassigned(const api::Airlock& airlock, const Hel
       attempted && attempted->airlock == airlock.meta.key.name && attempted->channel == channel &&
       helm.flux() != nullptr)
     return attempted;
-  Tracked running{.wave = airlock.waves[wave].name};
+  Tracked running;
+  running.wave = airlock.waves[wave].name;
   FindRunning(airlock, {PlainKey(*first), first->meta, channel, wave, nullptr, first, &helm}, nullptr, running);
   return memory_.stores.releases.Get({"", running.runs});
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "operator/cli/chart/rendered_images.h"
 #include "operator/cli/fix/image_name.h"
@@ -36,7 +37,7 @@ bool IsSameRepository(const ImageName& named, const std::string& repository) {
 std::string_view WithoutV(std::string_view tag) { return tag.substr(tag.starts_with('v') ? 1 : 0); }
 
 struct Replacements {
-  std::set<std::string> differences;
+  std::set<std::string> differences, other_tags;
   // What the chart names, by the name and the repository of the release's image that replaces it.
   std::map<std::pair<std::string, std::string>, std::set<std::string>> named_repositories;
 };
@@ -50,16 +51,15 @@ Replacements CompareWithNamed(const RenderedChart& chart, const MappedImages& ma
     const ImageName named = ParseImage(own);
     found.named_repositories[{image->name, image->repository}].insert(named.Path());
     const auto differs = [&](const std::string& in_chart, const std::string& in_release) {
-      found.differences.insert(
-          fmt::format("{}: the chart names {}, and the release has {}", image->name, in_chart, in_release));
+      return fmt::format("{}: the chart names {}, and the release has {}", image->name, in_chart, in_release);
     };
     const std::string tag = named.tag.empty() && one.runs ? "latest" : named.tag;
     if (named.digest == image->digest) continue;
-    if (!IsSameRepository(named, image->repository)) differs(named.Path(), image->repository);
+    if (!IsSameRepository(named, image->repository)) found.differences.insert(differs(named.Path(), image->repository));
     if (!named.digest.empty())
-      differs(named.digest, image->digest);
+      found.differences.insert(differs(named.digest, image->digest));
     else if (!tag.empty() && !image->tag.empty() && WithoutV(tag) != WithoutV(image->tag))
-      differs("the tag " + tag, image->tag);
+      found.other_tags.insert(differs("the tag " + tag, image->tag));
   }
   return found;
 }
@@ -119,8 +119,11 @@ ChartFindings FindReplacedImages(const ChartComparison& charts) {
         old != before.named_repositories.end() && !std::ranges::includes(old->second, named))
       finding.details.push_back(fmt::format("{}: the chart has moved it from {} to {}, and the channel has not",
                                             image.first, fmt::join(old->second, ", "), fmt::join(named, ", ")));
-  if (finding.details.empty()) return {};
-  return {finding};
+  ChartFindings findings;
+  if (!finding.details.empty()) findings.push_back(std::move(finding));
+  // A chart's tag is a default, which whoever creates a release may replace.
+  for (const std::string& line : now.other_tags) findings.push_back({"", line});
+  return findings;
 }
 
 ChartFindings FindLatestTags(const ChartComparison& charts) {

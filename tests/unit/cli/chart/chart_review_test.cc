@@ -193,7 +193,7 @@ TEST(ChartReview, AnImageMustBeTheOneThatTheChartNamesUnlessThatWasAccepted) {
   };
   EXPECT_FALSE(is_asked("quay.io/acme/web:2"));
   EXPECT_FALSE(is_asked("quay.io/acme/web:1@" + web.digest));
-  EXPECT_TRUE(is_asked("quay.io/acme/web:3"));
+  EXPECT_FALSE(is_asked("quay.io/acme/web:3")) << "a tag is only a default";
   EXPECT_TRUE(is_asked("quay.io/acme/web:2@sha256:" + std::string(64, 'b')));
   EXPECT_TRUE(is_asked("quay.io/legacy/web:2"));
   EXPECT_FALSE(is_asked("quay.io/legacy/web:2", "quay.io/legacy/web:1"));

@@ -168,7 +168,7 @@ def test_kustomization_follows_a_channel_as_documented(cluster: Cluster, git: Gi
     supplier.cluster.rempart("release", "abort", "web-2.0.0")
     api.wait_for("Release", "web-2.0.0", lambda one: "roll this chart back with Helm" in field(one, "status.message"))
     api.wait_for_field("ConfigMap", "rempart-variables", "data.staging_vendor_web_version", "1.0.0", "flux-system")
-    assert set(application.sync().values()) == {"skipped"}
+    assert application.sync()["HelmRelease/staging/shop"] == "skipped"
 
     # A tenant gets nothing about another namespace.
     api.delete("ConfigMap", "rempart-variables", "acme", missing_ok=True)

@@ -13,7 +13,8 @@ data:
     if ready == nil or (seen and obj.metadata.generation ~= nil and seen ~= obj.metadata.generation) then
       return {status = "Progressing", message = "no controller has reconciled this generation yet"}
     end
-    if conditions.Ready == nil and (stalled == nil or stalled.status ~= "True") then -- a newer release replaced it: there is nothing to fix
+    local replaced = conditions.Ready == nil and stalled ~= nil and stalled.status == "False" -- also one that failed
+    if replaced or ready.reason == "Superseded" then -- by a newer release: there is nothing to fix
       return {status = "Healthy", message = ready.message}
     end
     if stalled ~= nil and stalled.status == "True" then

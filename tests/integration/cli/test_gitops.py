@@ -54,6 +54,7 @@ HEALTH = [  # the state, its conditions, and the health that Argo CD shows
     ("ready before its last change", [condition("Ready", "True", "Ready", generation=0)], "Progressing"),
     ("stalled", [condition("Ready", "False", "NameTaken"), condition("Stalled", "True", "NameTaken")], "Degraded"),
     ("superseded", [condition("RolledOut", "False", "Superseded"), condition("Stalled", "False")], "Healthy"),
+    ("failed, and replaced", [condition("RolledOut", "False", "WentBack"), condition("Stalled", "False")], "Healthy"),
     ("paused", [condition("Ready", "False", "Paused"), condition("Stalled", "False")], "Suspended"),
     ("superseded, as earlier operators wrote it",
      [condition("Ready", "False", "Superseded"), condition("Stalled", "True", "Superseded")], "Healthy"),

@@ -165,7 +165,7 @@ void FollowerState::TrackCause(const FollowerObservation& observed, const PodSum
              .restarts_anyway = restarts_daily_ || failed_before,
              .is_update = !runs_.release.empty() || follower.added_by_chart};
     restarts_ = pods.restarts;
-  } else if (child.template_hash != template_hash_ && observed.has_new_chart &&
+  } else if (child.template_hash != template_hash_ && observed.has_new_chart && !observed.installed &&
              (observed.installing || now < runs_.since + kTimeToApplyChart)) {
     runs_.generation = child.meta.generation;
     runs_.unready_since = now;

@@ -28,6 +28,7 @@ struct FollowerObservation {
   std::span<const std::shared_ptr<const api::Pod>> ended{};  // since the last observation, the oldest first
   bool has_new_chart = false;  // it runs a chart that has not rolled out, or has rolled back to one
   bool installing = false;     // its installer has yet to install the release
+  bool installed = false;      // Flux had installed it by the last observation, so a change is the tenant's
   bool job_succeeded = false;  // a CronJob's Job is complete with the release
 };
 

@@ -191,8 +191,8 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
       {source.child.get(),
        source.helm != nullptr && tracked.images.empty() ? source.child->image_digests.get() : tracked.digests, pods,
        wave.fail_after, now, ended, (chart_is_new || rolled_back) && tracked.shows_chart,
-       !source.installation.done() && !source.installation.installed,
-       source.child && HasSucceededJob(*source.child, tracked)},
+       !source.installation.done() || source.installation.installed == now,
+       source.installation.installed.value_or(now) < now, source.child && HasSucceededJob(*source.child, tracked)},
       follower);
   if (chart_is_new && tracked.shows_chart)
     tracked.pods_of_chart = tracked.runs;

@@ -110,7 +110,7 @@ ChartFindings FindReplacedImages(const ChartComparison& charts) {
   const Replacements before = CompareWithNamed(charts.before, charts.mapped_before, charts.registry);
   ChartFinding finding{
       kAcceptImages,
-      "unless you mean to replace them, run `kubectl rempart release channel` again, and create the release anew"};
+      "unless you mean to replace them, run `kubectl rempart release channel` again, and recreate the release"};
   for (const std::string& line : now.differences)
     if (!charts.before_was_approved || !before.differences.contains(line)) finding.details.push_back(line);
   // The same path in another registry may be somebody else's.

@@ -16,7 +16,7 @@
 namespace rempart::airlock {
 namespace {
 
-constexpr std::size_t kMaxAirlockInKey = 100, kMaxConfigMapKey = 253, kChartIdDigits = 12;
+constexpr std::size_t kMaxAirlockInKey = 100, kMaxConfigMapKey = 253;
 
 // One underscore separates names, so two stand for any other sign within a name.
 std::string VariablePart(std::string_view name) {
@@ -62,7 +62,7 @@ kube::Labels ImageVariables(const api::Release& release, const api::Airlock& air
     data[key + "digest"] = image.digest;
     if (image.is_chart()) {
       data[key + "reconcile"] = "enabled";
-      data[key + "id"] = image.digest.substr(image.digest.find(':') + 1, kChartIdDigits);
+      data[key + "id"] = ChartIdOf(image);
     } else {
       data[key + "image"] = registry + "/" + image.ref();
     }
@@ -156,14 +156,14 @@ std::vector<std::string> DueImages::Update(const api::Airlock& airlock, const st
   for (const Follower& follower : followers) {
     if (!IsPlain(follower.key)) continue;
     const Follower*& first = deciding[follower.key.ns];
-    if (first == nullptr || std::tie(follower.shares_values, follower.wave, first->joined) >
-                                std::tie(first->shares_values, first->wave, follower.joined))
+    if (first == nullptr || std::tuple(follower.ReadsConfigMap(), follower.wave, first->joined) >
+                                std::tuple(first->ReadsConfigMap(), first->wave, follower.joined))
       first = &follower;
   }
   ByNamespace due;
   for (const auto& [ns, follower] : deciding) {
     const std::string& given = plan.give.at(follower->key);
-    due[ns] = {given.empty() && !follower->owner_writes ? plan.due[follower->wave] : given, true};
+    due[ns] = {given.empty() && !follower->WaitsForOwner() ? plan.due[follower->wave] : given, true};
     // It waits for its turn in a rollback. After a restart the ConfigMap may be rolled back already.
     if (const auto it = plan.releases.find(given);
         it != plan.releases.end() && IsWithdrawn(it->second.state) && !plan.held.contains(follower->key))

@@ -31,6 +31,18 @@ bool MustShowChart(const api::TenantWorkload* workload) {
   return workload == nullptr || workload->labels.contains(std::string(api::kHelmChartLabel));
 }
 
+// `workload` is null for a plain one, which always has a `child`. `given` may be null.
+ImageSource FindImageSource(const api::TenantWorkload* workload, const api::Child* child, const api::Release* given,
+                            bool shows_chart) {
+  if (given != nullptr && given->chart && MustShowChart(workload)) return ImageSource::kOwner;
+  if (workload == nullptr) {
+    const api::Subscription* wish = child->subscription.get();
+    if (wish == nullptr || wish->owner_writes) return ImageSource::kOwner;
+    if (wish->of_helm) return ImageSource::kOperatorAndOwner;
+  }
+  return shows_chart ? ImageSource::kOperatorAndOwner : ImageSource::kOperator;
+}
+
 std::string_view ChartLabelIn(const kube::Labels& labels) {
   const auto it = labels.find(std::string(api::kHelmChartLabel));
   return it == labels.end() ? std::string_view() : it->second;
@@ -47,7 +59,7 @@ void ShareRiskToClaims(std::vector<Follower>& followers) {
   for (const Follower& one : followers)
     if (one.installation.risks_claims) namespaces.insert(one.key.ns);
   for (Follower& one : followers)
-    if (one.shares_values && namespaces.contains(one.key.ns)) one.installation.risks_claims = true;
+    if (one.ReadsConfigMap() && namespaces.contains(one.key.ns)) one.installation.risks_claims = true;
 }
 
 }  // namespace
@@ -199,12 +211,8 @@ Follower Followers::Observe(const api::Airlock& airlock, const Source& source, W
   else if (follower.updated || tracked.pods_of_chart == tracked.runs)
     tracked.pods_of_chart.clear();
   follower.unproven_pods = FindUnprovenPods(tracked, owned);
-  follower.owner_writes = given && given->chart && MustShowChart(source.workload);
-  follower.shares_values = follower.owner_writes || tracked.shows_chart;
+  follower.image_source = FindImageSource(source.workload, source.child.get(), given.get(), tracked.shows_chart);
   if (source.workload == nullptr) {
-    const api::Subscription* wish = source.child->subscription.get();
-    follower.owner_writes = follower.owner_writes || wish == nullptr || wish->owner_writes;
-    follower.shares_values = follower.shares_values || follower.owner_writes || (wish != nullptr && wish->of_helm);
     follower.leaves_bad_pods = !source.child->revision.empty() && LeavesBadPods(airlock, follower);
     if (follower.runs != follower.given && memory_.reverted.Get(source.key) == follower.given)
       follower.obstacle = Obstacle::kReverted;

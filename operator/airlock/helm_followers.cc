@@ -174,8 +174,7 @@ void Followers::AddFailedInstalls(const api::Airlock& airlock, Channels& channel
     return &channels[release->channel].emplace_back(
         Follower{.key = key,
                  .wave = *wave,
-                 .shares_values = true,
-                 .owner_writes = true,
+                 .image_source = ImageSource::kOwner,
                  .installation = {.phase = Installation::Phase::kPending,
                                   .failure = InstallFailure{.release = release->meta.key.name}}});
   };

@@ -106,7 +106,7 @@ struct Wave {
 struct Airlock {
   kube::Meta meta;
   std::string region;
-  std::string registry;     // "registry.example:5000"
+  std::string registry;     // "registry.example:5000", then "/PREFIX" if it has one
   std::string registry_ca;  // PEM; "" for the system's
   std::vector<Signatory> signatories;
   std::size_t quorum = 1;

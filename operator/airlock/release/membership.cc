@@ -84,8 +84,12 @@ bool MayFollow(const cache::Caches& caches, const cache::ChildPtr& child) {
   return child && (child->subscription || (child->helm && caches.HasSubscribers(child->meta.key.ns)));
 }
 
-bool LabelNamesChart(std::string_view label, const api::ReleaseImage& chart, bool version_is_reused) {
+std::string ChartIdOf(const api::ReleaseImage& chart) {
   constexpr std::size_t kFluxDigits = 12;
+  return chart.digest.substr(chart.digest.find(':') + 1, kFluxDigits);
+}
+
+bool LabelNamesChart(std::string_view label, const api::ReleaseImage& chart, bool version_is_reused) {
   const std::size_t build = std::min(label.find('_', label.find('.')), label.size());
   const std::string_view name = label.substr(0, build), suffix = label.substr(std::min(build + 1, label.size()));
   std::string version = chart.chart_version.substr(chart.chart_version.starts_with('v') ? 1 : 0);
@@ -94,7 +98,7 @@ bool LabelNamesChart(std::string_view label, const api::ReleaseImage& chart, boo
   version.resize(plus);
   if (!name.ends_with("-" + version) && !name.ends_with("-v" + version)) return false;
   // Flux replaces the build metadata with the beginning of the digest.
-  if (suffix == chart.digest.substr(chart.digest.find(':') + 1, kFluxDigits)) return true;
+  if (suffix == ChartIdOf(chart)) return true;
   return suffix == own_suffix && !version_is_reused;
 }
 

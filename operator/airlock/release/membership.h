@@ -61,4 +61,7 @@ struct ImageMatch {
 std::vector<ImageMatch> MatchImages(const api::Child& child, const api::UpdateSource* update,
                                     const api::Release& release, const Stores& stores);
 
+// The beginning of the chart's digest, as Flux writes it into the chart's version.
+std::string ChartIdOf(const api::ReleaseImage& chart);
+
 }  // namespace rempart::airlock

@@ -1,7 +1,7 @@
 #include "operator/airlock/rollout/assignment.h"
 
 #include <algorithm>
-#include <map>
+#include <optional>
 #include <utility>
 
 namespace rempart::airlock {
@@ -23,51 +23,68 @@ class WaveAssignment {
   WaveAssignment(const AssignmentInput& input, Deadlines& deadlines)
       : in_(input),
         deadlines_(deadlines),
-        wave_(input.current != nullptr ? input.current->StartedWave(input.rule.name) : nullptr) {}
+        wave_(input.current != nullptr ? input.current->StartedWave(input.rule.name) : nullptr),
+        began_(Began()) {}
 
   void Run(ChannelPlan& plan) {
     plan.due.push_back(Target(Follower{}));
-    int room = std::max(1, in_.rule.max_unavailable.Of(static_cast<int>(in_.followers.size())));
-    // Unavailable workloads that joined later hold up only each other: a tenant can create them without end.
-    const std::optional<WallTime> began = Began();
-    int newcomers = 0;
-    std::vector<std::pair<const Follower*, std::string>> queue;
-    std::map<std::string, bool> values_move;  // by namespace
-    for (const Follower* follower : in_.followers) {
-      const bool recovers = Recovers(*follower) && follower->given != in_.current->name();
-      if (recovers && follower->shares_values) values_move.try_emplace(follower->key.ns, false);
-      std::string target = recovers && !follower->shares_values ? Kept(*follower) : Target(*follower);
-      const bool gets_repair = wave_ != nullptr && target == in_.current->name() && target != follower->given &&
-                               follower->has_template && !follower->ready && follower->obstacle == Obstacle::kNone &&
-                               !follower->shares_values;
-      if (gets_repair || IsUnavailable(*follower)) {
-        if (JoinedLate(*follower, began))
-          ++newcomers;
-        else
-          --room;
-      }
-      // To replace the pods of an unready workload costs no availability, unless others must move with it.
-      const bool free = !follower->has_template || target == follower->runs || target == Kept(*follower) ||
-                        (!follower->ready && (!follower->shares_values || MustLeave(*follower))) ||
-                        (Held(*follower) != nullptr && target == Held(*follower)->name());
-      if (!free) {
-        queue.emplace_back(follower, std::move(target));
-        continue;
-      }
-      if (follower->shares_values && target != Kept(*follower)) values_move[follower->key.ns] = true;
-      plan.give[follower->key] = std::move(target);
-    }
+    room_ = std::max(1, in_.rule.max_unavailable.Of(static_cast<int>(in_.members.followers.size())));
+    std::vector<QueuedGroup> queue;
+    for (const FollowerGroup& group : in_.members.groups)
+      if (QueuedGroup queued = AssignAtOnce(group, plan); !queued.targets.empty()) queue.push_back(std::move(queued));
     // The oldest first: new workloads cannot keep others waiting.
-    std::ranges::stable_sort(queue, {}, [](const auto& one) { return one.first->joined; });
-    for (auto& [follower, target] : queue) {
-      const bool fits = room > (JoinedLate(*follower, began) ? newcomers : 0);
-      const bool moves = follower->shares_values ? values_move.try_emplace(follower->key.ns, fits).first->second : fits;
-      if (moves) --room;
-      plan.give[follower->key] = moves ? std::move(target) : Kept(*follower);
+    std::ranges::stable_sort(queue, {}, [](const QueuedGroup& one) { return one.oldest->joined; });
+    for (QueuedGroup& group : queue) {
+      const bool moves = group.moves.value_or(room_ > (JoinedLate(*group.oldest, began_) ? newcomers_ : 0));
+      if (moves) room_ -= static_cast<int>(group.targets.size());
+      for (auto& [follower, target] : group.targets)
+        plan.give[follower->key] = moves ? std::move(target) : Kept(*follower);
     }
   }
 
  private:
+  // The members of a group whose update counts against maxUnavailable.
+  struct QueuedGroup {
+    std::vector<std::pair<const Follower*, std::string>> targets;
+    const Follower* oldest = nullptr;
+    std::optional<bool> moves;  // if the other members have decided that, whatever room there is
+  };
+
+  // Assigns the members that cost no availability, and returns the others.
+  QueuedGroup AssignAtOnce(const FollowerGroup& group, ChannelPlan& plan) {
+    QueuedGroup queued;
+    const bool is_alone = !group.ReadsConfigMap();
+    for (const Follower* follower : group.members) {
+      const bool recovers = Recovers(*follower) && follower->given != in_.current->name();
+      if (recovers && !queued.moves) queued.moves = false;
+      std::string target = recovers && is_alone ? Kept(*follower) : Target(*follower);
+      const bool gets_repair = is_alone && wave_ != nullptr && target == in_.current->name() &&
+                               target != follower->given && follower->has_template && !follower->ready &&
+                               follower->obstacle == Obstacle::kNone;
+      if (gets_repair || IsUnavailable(*follower)) CountUnavailable(*follower);
+      // To replace the pods of an unready workload costs no availability, unless others must move with it.
+      const bool is_free = !follower->has_template || target == follower->runs || target == Kept(*follower) ||
+                           (!follower->ready && (is_alone || MustLeave(*follower))) ||
+                           (Held(*follower) != nullptr && target == Held(*follower)->name());
+      if (is_free) {
+        if (target != Kept(*follower)) queued.moves = true;
+        plan.give[follower->key] = std::move(target);
+        continue;
+      }
+      if (queued.oldest == nullptr || follower->joined < queued.oldest->joined) queued.oldest = follower;
+      queued.targets.emplace_back(follower, std::move(target));
+    }
+    return queued;
+  }
+
+  // Unavailable workloads that joined later hold up only each other: a tenant can create them without end.
+  void CountUnavailable(const Follower& follower) {
+    if (JoinedLate(follower, began_))
+      ++newcomers_;
+    else
+      --room_;
+  }
+
   // When this wave's rollout, or the channel's last rollback or catch-up, began.
   std::optional<WallTime> Began() const {
     if (wave_ != nullptr) return wave_->started;
@@ -162,7 +179,7 @@ class WaveAssignment {
     if (follower.changed) return false;
     if (follower.runs != wanted)
       return !deadlines_.Passed(follower.given_since +
-                                (follower.owner_writes ? fail_after : std::min(fail_after, kTimeToWrite)));
+                                (follower.WaitsForOwner() ? fail_after : std::min(fail_after, kTimeToWrite)));
     // Its old pods go on running.
     if (follower.obstacle == Obstacle::kPaused || follower.obstacle == Obstacle::kManualUpdate ||
         follower.obstacle == Obstacle::kPodsDenied)
@@ -177,6 +194,9 @@ class WaveAssignment {
   const AssignmentInput& in_;
   Deadlines& deadlines_;
   const WaveProgress* const wave_;  // of the current release, if it has started here
+  const std::optional<WallTime> began_;
+  int room_ = 0;  // for more unavailable workloads
+  int newcomers_ = 0;
 };
 
 }  // namespace

@@ -50,7 +50,7 @@ struct AssignmentInput {
   const PlannedRelease* current;                // that is rolling out; null for none
   bool advances;                                // further workloads of this wave may get it
   const WaveRule& rule;
-  const FollowerList& followers;
+  const WaveMembers& members;
   const RollbackHolds& holds;
 };
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -42,7 +41,7 @@ void RecordFailure(const Follower& follower, const PlannedRelease& release, bool
                    Deadlines& deadlines) {
   const std::string failure = FailureOf(follower, wave), name = follower.key.ToString();
   if (failure == kRollbackFailed || (!release.Withdrawn() && failure.empty())) return;
-  const bool had_failed = !failure.empty() && failure != "SharesValues";
+  const bool had_failed = !failure.empty() && failure != kFailedWithGroup;
   const bool is_excused = !had_failed && (follower.changed || std::ranges::count(wave.excused, name) > 0);
   if ((is_down && !is_excused) || InstallFailed(follower, follower.given, wave, deadlines))
     wave.workloads[name] = {Standing::kFailed, had_failed ? kNotRecovered : kRollbackFailed, follower.runs};
@@ -56,7 +55,8 @@ bool IsRollbackStopped(const RollbackGuard& guard, const PlannedRelease& release
     std::set<std::string> broken;
     for (const auto& [name, entry] : wave->workloads)
       if (entry.reason == kRollbackFailed) broken.insert(name.substr(0, name.find('/')));
-    if (!broken.empty() && broken.size() > FailureBudget(guard.waves[i], *wave, guard.by_wave[i])) return true;
+    if (!broken.empty() && broken.size() > FailureBudget(guard.waves[i], *wave, guard.by_wave[i].followers))
+      return true;
   }
   return false;
 }
@@ -78,21 +78,16 @@ std::optional<WallTime> LeftTargetAt(Releases releases, const WaveRule& rule) {
   return std::nullopt;
 }
 
-// The workloads that take one release together, and the release that is considered for them.
+// A group of workloads, and the release that is considered for it.
 struct HoldCase {
-  const FollowerList& group;
+  const FollowerGroup& group;
   const WaveRule& rule;
   Releases releases;  // that one, then the older ones
   bool rollback_stopped;
 
-  template <class Predicate>
-  bool Any(Predicate matches) const {
-    return std::ranges::any_of(group, [&](const Follower* one) { return matches(*one); });
-  }
-
   const DeletableData* FindNewData() const {
     const auto since = releases.front().release->has_chart ? LeftTargetAt(releases, rule) : std::nullopt;
-    for (const Follower* one : group)
+    for (const Follower* one : group.members)
       if (since && one->data && one->data->created >= *since) return &*one->data;
     return nullptr;
   }
@@ -102,8 +97,8 @@ struct HoldCase {
     const std::string& name = one.name();
     const bool started = one.StartedWave(rule.name) != nullptr, is_retry = one.release->attempt > 1;
     const bool runs = (started || is_retry || one.now.state == State::kRolledOut) &&
-                      Any([&](const Follower& member) { return member.runs == name; });
-    if (std::ranges::count(one.release->forward, group.front()->key.ns) > 0 && (runs || started))
+                      group.Any([&](const Follower& member) { return member.runs == name; });
+    if (std::ranges::count(one.release->forward, group.first().key.ns) > 0 && (runs || started))
       return RollbackHold{&one, HoldReason::kExcepted};
     // A hook may have migrated the data before any workload has the release.
     const auto began = [&](const Follower& member) {
@@ -112,35 +107,23 @@ struct HoldCase {
              (member.given == name && (member.installation.running() || (is_retry && !started))) ||
              ((started || is_retry) && member.installation.attempted == name);
     };
-    if (one.stops && !one.Withdrawn() && (runs || Any(began))) return RollbackHold{&one, HoldReason::kStopsOnFailure};
+    if (one.stops && !one.Withdrawn() && (runs || group.Any(began)))
+      return RollbackHold{&one, HoldReason::kStopsOnFailure};
     if (!runs) return std::nullopt;
-    const bool is_leaving = Any([&](const Follower& member) { return IsOlder(releases, member.given, one); });
+    const bool is_leaving = group.Any([&](const Follower& member) { return IsOlder(releases, member.given, one); });
     // Once Helm is on its way back, the older chart may create claims of its own.
     const bool has_begun =
-        Any([&](const Follower& member) { return member.installation.running() || member.came_from == name; });
+        group.Any([&](const Follower& member) { return member.installation.running() || member.came_from == name; });
     if (const DeletableData* data = is_leaving && has_begun ? nullptr : FindNewData())
       return RollbackHold{&one, HoldReason::kWouldDeleteData, data->name};
     // A retry forgets the stopped rollback, and must not resume it.
     const bool awaits_retry = is_retry && !is_leaving && !started && !one.Withdrawn() && !IsFinal(one.now.state);
     const auto is_unhealthy = [&](const Follower& member) { return !member.ReadyWith(name) || member.crashing; };
-    if ((rollback_stopped || awaits_retry) && !Any(is_unhealthy))
+    if ((rollback_stopped || awaits_retry) && !group.Any(is_unhealthy))
       return RollbackHold{&one, HoldReason::kRollbackStopped};
     return std::nullopt;
   }
 };
-
-std::vector<FollowerList> GroupsOf(const FollowerList& followers) {
-  std::vector<FollowerList> groups;
-  std::map<std::string_view, std::size_t> by_namespace;
-  for (const Follower* follower : followers) {
-    const std::size_t index = follower->shares_values
-                                  ? by_namespace.try_emplace(follower->key.ns, groups.size()).first->second
-                                  : groups.size();
-    if (index == groups.size()) groups.emplace_back();
-    groups[index].push_back(follower);
-  }
-  return groups;
-}
 
 // Returns a workload that is still down after its rollback from `release`, or null.
 const Follower* FindDown(const RollbackGuard& guard, const PlannedRelease& release) {
@@ -148,7 +131,7 @@ const Follower* FindDown(const RollbackGuard& guard, const PlannedRelease& relea
   for (std::size_t i = 0; i < guard.waves.size(); ++i) {
     const WaveProgress* wave = release.StartedWave(guard.waves[i].name);
     if (wave == nullptr || wave->workloads.empty()) continue;
-    for (const Follower* one : guard.by_wave[i]) {
+    for (const Follower* one : guard.by_wave[i].followers) {
       const std::string failure = FailureOf(*one, *wave);
       if ((failure != kRollbackFailed && failure != kNotRecovered) ||
           !IsOlder(guard.newest_first, one->given.empty() ? one->runs : one->given, release))
@@ -196,7 +179,7 @@ void RollbackGuard::Watch(PlannedRelease& release) const {
     const bool is_recent =
         release.Withdrawn() && (!IsWithdrawn(release.now.state) ||
                                 deadlines.now() < release.now.since.value_or(WallTime{}) + WatchTime(rule->fail_after));
-    for (const Follower* one : by_wave[rule - waves.begin()]) {
+    for (const Follower* one : by_wave[rule - waves.begin()].followers) {
       const bool had_it = one->came_from == release.name() || (one->came_from_unknown && is_recent);
       if (is_recent) RememberExcuse(*one, had_it && one->runs != release.name(), wave);
       if ((had_it || one->runs == release.name()) && IsOlder(newest_first, one->given, release))
@@ -217,14 +200,15 @@ RollbackHolds RollbackGuard::FindHolds() const {
         may_hold || stopped.back() || one.stops || release.has_chart || release.attempt > 1 || !release.forward.empty();
   }
   for (std::size_t wave = 0; may_hold && wave < waves.size(); ++wave) {
-    for (const FollowerList& group : GroupsOf(by_wave[wave])) {
+    for (const FollowerGroup& group : by_wave[wave].groups) {
       for (std::size_t i = 0; i < newest_first.size(); ++i) {
         const HoldCase one{group, waves[wave], Releases(newest_first).subspan(i), stopped[i]};
         const PlannedRelease& release = newest_first[i];
-        if (HasRolledOut(release) && !one.Any([&](const Follower& member) { return release.FailedIn(member); })) break;
+        if (HasRolledOut(release) && !group.Any([&](const Follower& member) { return release.FailedIn(member); }))
+          break;
         const auto hold = one.Decide();
         if (!hold) continue;
-        for (const Follower* member : group) holds.emplace(member->key, *hold);
+        for (const Follower* member : group.members) holds.emplace(member->key, *hold);
         break;
       }
     }

@@ -15,7 +15,7 @@ namespace rempart::airlock {
 // Everything that this object refers to must outlive it.
 struct RollbackGuard {
   const std::vector<WaveRule>& waves;
-  const std::vector<FollowerList>& by_wave;
+  const std::vector<WaveMembers>& by_wave;
   const std::vector<PlannedRelease>& newest_first;
   Deadlines& deadlines;
   api::Language language;

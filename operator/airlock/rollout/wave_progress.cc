@@ -4,57 +4,32 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <set>
-#include <tuple>
 #include <utility>
+
+#include "operator/airlock/rollout/workload_list.h"
 
 namespace rempart::airlock {
 namespace {
 
 using api::Say;
 
-// With more, the namespace fails as a whole: one tenant must not fill the status.
-constexpr int kMaxFailuresOfNamespace = 20;
-
-std::string NamespaceOfEntry(const std::string& entry) { return entry.substr(0, entry.find('/')); }
-
-bool IsExcused(const Follower& follower, const WaveProgress& wave) {
-  return follower.has_template && !follower.ready &&
-         (follower.changed || (!follower.arrived && !follower.added_by_chart && JoinedLate(follower, wave.started)) ||
-          std::ranges::count(wave.excused, follower.key.ToString()) > 0);
-}
-
-std::map<std::string, int> CountFailuresByNamespace(const WaveProgress& wave) {
-  std::map<std::string, int> counts;
-  for (const auto& [name, entry] : wave.workloads)
-    if (entry.standing == Standing::kFailed) ++counts[NamespaceOfEntry(name)];
-  return counts;
-}
-
-std::string DescribeInstallFailure(const InstallFailure& failure, const std::string& message, api::Language language) {
-  switch (failure.cause) {
-    case InstallFailure::Cause::kJob:
-      return Say(language, "the chart's {} failed", "{} du chart a échoué", failure.object);
-    case InstallFailure::Cause::kIncomplete:
-      return Say(language, "Helm upgraded only a part of the chart, and not {}",
-                 "Helm n'a mis à jour qu'une partie du chart, sans {}", failure.object);
-    case InstallFailure::Cause::kHelm:
-    case InstallFailure::Cause::kTimeout:
-      break;
-  }
-  return Say(language, "Helm failed to install the chart", "Helm n'a pas pu installer le chart") +
-         (message.empty() ? "" : " (" + message + ")");
-}
-
 class WaveStep {
  public:
   WaveStep(const WaveInput& input, WaveProgress before, Deadlines& deadlines)
-      : in_(input), rule_(input.rule), release_(input.release.name), wave_(std::move(before)), deadlines_(deadlines) {}
+      : in_(input),
+        followers_(input.members.followers),
+        rule_(input.rule),
+        release_(input.release.name),
+        wave_(std::move(before)),
+        deadlines_(deadlines) {}
 
   WaveResult Run() && {
     if (Start()) {
-      RecordFailures();
+      if (auto why = RecordFailures(in_, wave_, deadlines_)) {
+        wave_.state = WaveState::kBroken;
+        message_ = *std::move(why);
+      }
       CountWorkloads();
       if (wave_.state == WaveState::kDone) {
         Recheck();
@@ -73,7 +48,7 @@ class WaveStep {
   // Whether the wave has started by now.
   bool Start() {
     if (wave_.state == WaveState::kWaiting) {
-      wave_.total = static_cast<int>(in_.followers.size());
+      wave_.total = static_cast<int>(followers_.size());
       if (!in_.its_turn || in_.held) return false;
       message_ = WhyClosed();
       if (!message_.empty()) return false;
@@ -85,7 +60,7 @@ class WaveStep {
                                              : wave_.soak_checks.held_since.value_or(deadlines_.second())) -
                            wave_.soak_checks.held;
     wave_.soak_until.reset();
-    if (!wave_.started && !in_.followers.empty()) wave_.started = deadlines_.second();
+    if (!wave_.started && !followers_.empty()) wave_.started = deadlines_.second();
     for (auto* time : {&wave_.started, &wave_.soak_started})
       if (*time) *time = std::min(**time, deadlines_.second());  // the clock was set back
     return true;
@@ -98,88 +73,16 @@ class WaveStep {
                rule_.window.changes ? fmt::format(" ({})", FormatTime(*rule_.window.changes)) : "");
   }
 
-  // Only then can its trouble be the release's fault.
-  bool ChangedByRelease(const Follower& follower) const {
-    return follower.runs == release_ && (in_.replaces.empty() || follower.same_images_as != in_.replaces);
-  }
-
-  std::optional<FailureCause> FindFailure(const Follower& follower) {
-    if (InstallFailed(follower, release_, wave_, deadlines_)) return FailureCause::kInstallFailed;
-    if (!ChangedByRelease(follower) || IsExcused(follower, wave_)) return std::nullopt;
-    return FindPodFailure(follower, rule_, deadlines_);
-  }
-
-  void RecordFailures() {
-    std::erase_if(wave_.workloads, [](const auto& one) { return one.second.standing != Standing::kFailed; });
-    const Follower* first = nullptr;
-    FailureCause first_cause{};
-    std::set<std::string> with_values;
-    for (const Follower* follower : in_.followers) {
-      const bool known = HasFailed(*follower, wave_);
-      const auto cause = known ? std::nullopt : FindFailure(*follower);
-      if (!known && !cause) continue;
-      if (follower->shares_values) with_values.insert(follower->key.ns);
-      if (!cause) continue;
-      if (first == nullptr) std::tie(first, first_cause) = std::pair(follower, *cause);
-      Name(*follower, Standing::kFailed, ToString(*cause));
-    }
-    for (const Follower* follower : in_.followers)
-      if (follower->shares_values && with_values.contains(follower->key.ns) && !HasFailed(*follower, wave_))
-        Name(*follower, Standing::kFailed, "SharesValues");
-    MergeFailures();
-    if (first == nullptr) return;
-    const auto namespaces = FailedNamespaces();
-    // A first install that failed early says nothing of the namespaces that have not installed yet.
-    const bool all = wave_.state != WaveState::kDone && first->has_template &&
-                     std::ranges::all_of(in_.followers, [&](const Follower* one) {
-                       const bool without_pods =
-                           one->idle && one->ready && (rule_.allow_no_pods || namespaces.contains(one->key.ns));
-                       return HasFailed(*one, wave_) || without_pods ||
-                              (one->runs == release_ && one->proven_images && !first->proven_images);
-                     });
-    const std::size_t failed = namespaces.size(), budget = Budget();
-    if (!all && failed <= budget) return;
-    wave_.state = WaveState::kBroken;
-    message_ = Say(in_.language, "wave {} failed: {}: {}", "la vague {} a échoué : {} : {}", rule_.name,
-                   first_cause == FailureCause::kInstallFailed ? first->key.ns : first->key.ToString(),
-                   WhyFailed(*first, first_cause));
-    if (budget == 0) return;
-    message_ += all ? Say(in_.language, " (every workload of the wave that ran it failed)",
-                          " (toutes les charges de travail de la vague qui l'exécutaient ont échoué)")
-                    : Say(in_.language, " ({} namespaces failed, maxFailures allows {})",
-                          " ({} espaces de noms en échec, maxFailures en permet {})", failed, budget);
-  }
-
-  std::string WhyFailed(const Follower& follower, FailureCause cause) const {
-    if (const auto& failure = follower.installation.failure; failure && cause == FailureCause::kInstallFailed)
-      return DescribeInstallFailure(*failure, follower.installation.message, in_.language);
-    if (cause == FailureCause::kPodsFailed)
-      return Say(in_.language, "its pods keep failing ({})", "ses pods échouent sans cesse ({})", follower.pod_failure);
-    if (cause == FailureCause::kRolloutFailed)
-      return Say(in_.language, "its rollout failed", "son déploiement a échoué");
-    return Say(in_.language, "it has not been ready for {}", "elle n'est pas prête depuis {}",
-               FormatDuration(rule_.fail_after));
-  }
-
-  void MergeFailures() {
-    const int most = wave_.workloads.size() > kMaxNamedWorkloads ? 1 : kMaxFailuresOfNamespace;
-    const auto counts = FailedNamespaces();
-    std::erase_if(wave_.workloads, [&](const auto& one) { return counts.at(NamespaceOfEntry(one.first)) > most; });
-    for (const auto& [ns, count] : counts)
-      if (count > most) wave_.workloads[ns + "/*"] = {Standing::kFailed, "NotReady", ""};
-  }
-
-  std::map<std::string, int> FailedNamespaces() const { return CountFailuresByNamespace(wave_); }
-  std::size_t Budget() const { return FailureBudget(rule_, wave_, in_.followers); }
+  std::size_t Budget() const { return FailureBudget(rule_, wave_, followers_); }
 
   void CountWorkloads() {
     wave_.updated = wave_.total = wave_.unnamed = 0;
     std::vector<std::string> excused;
     // A workload whose images the release leaves unchanged proves nothing for those that get new ones.
-    const bool has_new_images = std::ranges::any_of(in_.followers, [&](const Follower* one) {
+    const bool has_new_images = std::ranges::any_of(followers_, [&](const Follower* one) {
       return !JoinedLate(*one, wave_.started) && one->runs == release_ && !one->proven_images;
     });
-    for (const Follower* follower : in_.followers) {
+    for (const Follower* follower : followers_) {
       if (HasFailed(*follower, wave_)) {
         if (const auto it = wave_.workloads.find(follower->key.ToString()); it != wave_.workloads.end())
           it->second.runs = follower->runs;
@@ -193,7 +96,7 @@ class WaveStep {
     }
     wave_.excused = std::move(excused);
     if (running_ || blocked_ || rule_.allow_no_pods || wave_.state == WaveState::kDone || !has_new_images) return;
-    for (const Follower* follower : in_.followers)
+    for (const Follower* follower : followers_)
       if (follower->ReadyWith(release_) && follower->idle && !follower->proven_images && !HasFailed(*follower, wave_))
         Name(*follower, Standing::kBlocking, "NoPods");
   }
@@ -232,7 +135,7 @@ class WaveStep {
     if (assigned ? follower.installation.left_over : follower.installation.risks_claims)
       return leave_out(ReasonOf(follower, release_));
     // A suspect gets the time to fail first, and so does an installer that is at work or in trouble.
-    const bool is_suspect = ChangedByRelease(follower) && (IsSuspect(follower, wave_) || follower.crashing);
+    const bool is_suspect = in_.Changes(follower) && (IsSuspect(follower, wave_) || follower.crashing);
     const bool may_fail =
         (is_suspect || follower.installation.running() || follower.installation.failure) &&
         !deadlines_.Passed(std::max(follower.given_since, follower.progressed) + 2 * rule_.fail_after);
@@ -246,7 +149,7 @@ class WaveStep {
   // A tenant decides how slowly its pods are replaced.
   bool IsSlowWithinBudget(const Follower& follower) {
     if (follower.progressed <= follower.given_since + rule_.fail_after) return false;
-    auto spent = FailedNamespaces();
+    auto spent = CountFailuresByNamespace(wave_);
     for (const std::string& ns : slow_) spent.try_emplace(ns);
     spent.try_emplace(follower.key.ns);
     if (spent.size() > Budget()) return false;
@@ -255,8 +158,7 @@ class WaveStep {
   }
 
   void Name(const Follower& follower, Standing standing, std::string reason) {
-    wave_.workloads[follower.key.ToString()] = {standing, std::move(reason), follower.runs,
-                                                follower.installation.message};
+    wave_.workloads[follower.key.ToString()] = NameWorkload(follower, standing, std::move(reason));
   }
 
   void Advance() {
@@ -275,7 +177,7 @@ class WaveStep {
           Say(in_.language, "wave {}: {} of {} workloads are updated and ready",
               "vague {} : {} charges de travail sur {} sont à jour et prêtes", rule_.name, wave_.updated, wave_.total);
       if (const std::string closed = WhyClosed(); !closed.empty()) message_ += "; " + closed;
-    } else if (in_.followers.empty()) {
+    } else if (followers_.empty()) {
       message_ =
           Say(in_.language,
               "wave {} selects no workload, so it cannot test the release: label a workload or its namespace, or "
@@ -322,8 +224,8 @@ class WaveStep {
   // Pods that were unready when the soak ended either recover or fail.
   bool AwaitSuspects(WallTime end) {
     bool any = false;
-    for (const Follower* follower : in_.followers) {
-      if (!ChangedByRelease(*follower) || HasFailed(*follower, wave_)) continue;
+    for (const Follower* follower : followers_) {
+      if (!in_.Changes(*follower) || HasFailed(*follower, wave_)) continue;
       // `end` has whole seconds.
       const bool suspect = follower->crashing || (IsSuspect(*follower, wave_) &&
                                                   std::chrono::floor<std::chrono::seconds>(follower->since) <= end);
@@ -340,7 +242,7 @@ class WaveStep {
     bool waits = false;
     for (const std::string& image : in_.unrun_images) {
       FollowerList users;
-      std::ranges::copy_if(in_.followers, std::back_inserter(users), [&](const Follower* one) {
+      std::ranges::copy_if(followers_, std::back_inserter(users), [&](const Follower* one) {
         return std::ranges::count(one->images, image) > 0 && !HasFailed(*one, wave_) &&
                !(rule_.allow_no_pods && one->ReadyWith(release_));
       });
@@ -366,7 +268,7 @@ class WaveStep {
       return !namespaces.contains(one->key.ns) && one->runs == release_ && !HasFailed(*one, wave_) && Proves(*one);
     };
     return namespaces.size() <= std::max<std::size_t>(Budget(), 1) &&
-           std::ranges::any_of(in_.followers, proves_without_it) &&
+           std::ranges::any_of(followers_, proves_without_it) &&
            deadlines_.Passed(wave_.soak_started.value_or(WallTime{}) + rule_.fail_after);
   }
 
@@ -415,6 +317,7 @@ class WaveStep {
   }
 
   const WaveInput& in_;
+  const FollowerList& followers_;
   const WaveRule& rule_;
   const std::string& release_;
   WaveProgress wave_;
@@ -437,82 +340,8 @@ bool WindowIsOpen(const WaveRule& rule, const Candidate& release) {
   return rule.window.open || (release.admitted && release.urgent && release.urgent->ignore_windows);
 }
 
-bool JoinedLate(const Follower& follower, std::optional<WallTime> began) {
-  return began && follower.joined >= *began + std::chrono::seconds(1);  // a status has whole seconds
-}
-
-bool IsSuspect(const Follower& follower, const WaveProgress& wave) {
-  return HasUnreadyPods(follower) && !IsExcused(follower, wave);
-}
-
-bool HasFailed(const Follower& follower, const WaveProgress& wave) {
-  if (wave.workloads.empty()) return false;
-  const auto it = wave.workloads.find(follower.key.ToString());
-  return (it != wave.workloads.end() && it->second.standing == Standing::kFailed) ||
-         wave.workloads.contains(follower.key.ns + "/*");
-}
-
-std::size_t FailureBudget(const WaveRule& rule, const WaveProgress& wave, const FollowerList& followers) {
-  auto namespaces = CountFailuresByNamespace(wave);  // also those that deleted their workloads since
-  for (const Follower* follower : followers) namespaces.try_emplace(follower->key.ns);
-  return std::min<std::size_t>(rule.max_failures.Of(static_cast<int>(namespaces.size())), kMaxNamedWorkloads);
-}
-
 bool IsOverdue(const Follower& follower, const WaveRule& rule, Deadlines& deadlines) {
   return deadlines.Passed(std::max(follower.given_since, follower.progressed) + rule.fail_after);
-}
-
-std::string ReasonOf(const Follower& follower, const std::string& release) {
-  if (follower.installation.left_over && follower.given == release) return "LeftOver";
-  if (follower.installation.running() && follower.given == release && follower.ready) return "Installing";
-  if (!follower.installation.done() && follower.given == release && follower.ready) return "WaitsForOwner";
-  if (follower.runs != release && follower.obstacle != Obstacle::kReverted) {
-    if (follower.given != release) return follower.installation.risks_claims ? "WouldDeleteData" : "Queued";
-    return follower.owner_writes ? "WaitsForOwner" : "ImageNotApplied";
-  }
-  if (follower.moving) return "NodeLost";
-  switch (follower.obstacle) {
-    case Obstacle::kPodsDenied:
-      return "PodsDenied";
-    case Obstacle::kUnschedulable:
-      return "Unschedulable";
-    case Obstacle::kPaused:
-      return "Paused";
-    case Obstacle::kManualUpdate:
-      return "ManualUpdate";
-    case Obstacle::kReverted:
-      return "ImageReverted";
-    case Obstacle::kPodsMissing:
-    case Obstacle::kNone:
-      break;
-  }
-  return "NotReady";
-}
-
-std::string ListWorkloads(const std::vector<WaveProgress>& waves, Standing standing) {
-  constexpr int kInMessage = 3;
-  std::string list;
-  int count = 0;
-  for (const WaveProgress& wave : waves)
-    for (const auto& [name, entry] : wave.workloads)
-      if (entry.standing == standing && ++count <= kInMessage)
-        list += fmt::format("{}{} ({})", list.empty() ? "" : ", ", name, entry.reason);
-  return count > kInMessage ? fmt::format("{}, … (+{})", list, count - kInMessage) : list;
-}
-
-void BoundLists(std::vector<WaveProgress>& waves) {
-  std::size_t excused = 0, named = 0;
-  for (WaveProgress& wave : waves) {
-    wave.excused.resize(std::min(wave.excused.size(), kMaxNamedWorkloads - excused));
-    excused += wave.excused.size();
-  }
-  for (const Standing standing : {Standing::kFailed, Standing::kBlocking, Standing::kLeftOut}) {
-    for (WaveProgress& wave : waves) {
-      const std::size_t limit = kMaxNamedWorkloads + (standing == Standing::kFailed ? named : 0);
-      wave.unnamed += static_cast<int>(std::erase_if(
-          wave.workloads, [&](const auto& one) { return one.second.standing == standing && ++named > limit; }));
-    }
-  }
 }
 
 }  // namespace rempart::airlock

@@ -9,6 +9,7 @@
 
 #include "operator/airlock/rollout/assignment.h"
 #include "operator/airlock/rollout/rollback_holds.h"
+#include "operator/airlock/rollout/workload_list.h"
 
 namespace rempart::airlock {
 namespace {
@@ -20,8 +21,10 @@ class Round {
  public:
   Round(const std::vector<WaveRule>& waves, const std::vector<Candidate>& releases,
         const std::vector<Follower>& followers, WallTime now, Language language)
-      : waves_(waves), followers_(followers), by_wave_(waves.size()), deadlines_(now), language_(language) {
-    for (const Follower& follower : followers) by_wave_[follower.wave].push_back(&follower);
+      : waves_(waves), followers_(followers), deadlines_(now), language_(language) {
+    std::vector<FollowerList> lists(waves.size());
+    for (const Follower& follower : followers) lists[follower.wave].push_back(&follower);
+    for (FollowerList& list : lists) by_wave_.emplace_back(std::move(list));
     for (const Candidate& release : releases) {
       PlannedRelease& one = releases_.emplace_back(&release, release.before);
       if (one.now.state == State::kRollingBack) continue;  // the rollback ends before the next attempt begins
@@ -107,13 +110,13 @@ class Round {
   }
 
   // Without the workloads that keep a newer release, and so never get this one.
-  FollowerList ReachedBy(const PlannedRelease& one, std::size_t wave) const {
+  WaveMembers ReachedBy(const PlannedRelease& one, std::size_t wave) const {
     FollowerList followers;
-    std::ranges::copy_if(by_wave_[wave], std::back_inserter(followers), [&](const Follower* follower) {
+    std::ranges::copy_if(by_wave_[wave].followers, std::back_inserter(followers), [&](const Follower* follower) {
       const auto hold = holds_.find(follower->key);
       return hold == holds_.end() || !hold->second.release->NewerThan(&one);
     });
-    return followers;
+    return WaveMembers(std::move(followers));
   }
 
   void FailRelease(PlannedRelease& one, const std::string& why) {
@@ -168,8 +171,8 @@ class Round {
     for (std::size_t i = 0; i < waves_.size(); ++i) {
       const WaveRule& rule = waves_[i];
       const WaveProgress* before = one.StartedWave(rule.name);
-      const FollowerList followers = ReachedBy(one, i);
-      WaveResult result = AdvanceWave({rule, release, followers, its_turn, held, language_, replaces, unrun_images},
+      const WaveMembers members = ReachedBy(one, i);
+      WaveResult result = AdvanceWave({rule, release, members, its_turn, held, language_, replaces, unrun_images},
                                       before != nullptr ? *before : WaveProgress{.name = rule.name}, deadlines_);
       const bool done = result.progress.state == WaveState::kDone;
       held = held || (done && !result.message.empty());
@@ -202,11 +205,8 @@ class Round {
     add(Standing::kBlocking, Say(language_, "waiting for ", "attend "));
     add(Standing::kFailed, Say(language_, "failed within maxFailures: ", "en échec dans la limite de maxFailures : "));
     add(Standing::kLeftOut, Say(language_, "skipped: ", "ignorées : "));
-    // One installer's words; the list of workloads has the others.
-    for (const WaveProgress& wave : progress.waves)
-      for (const auto& [name, entry] : wave.workloads)
-        if (!entry.message.empty() && entry.reason != "Installing")
-          return message + Say(language_, "; ", " ; ") + entry.message;
+    if (const std::string words = FindInstallerMessage(progress.waves); !words.empty())
+      message += Say(language_, "; ", " ; ") + words;
     return message;
   }
 
@@ -219,7 +219,7 @@ class Round {
       wave.unnamed = 0;
       const auto rule = std::ranges::find(waves_, wave.name, &WaveRule::name);
       if (rule == waves_.end()) continue;
-      for (const Follower* follower : by_wave_[rule - waves_.begin()]) {
+      for (const Follower* follower : by_wave_[rule - waves_.begin()].followers) {
         const std::string name = follower->key.ToString();
         if (const auto failed = wave.workloads.find(name); failed != wave.workloads.end()) {
           failed->second.runs = follower->runs;
@@ -235,13 +235,12 @@ class Round {
     RenameWorkloads(one, [&](const Follower& follower, bool was_named) -> std::optional<NamedWorkload> {
       if (follower.InstalledWith(one.name())) return std::nullopt;
       if (follower.installation.risks_claims && follower.runs != one.name())
-        return NamedWorkload{Standing::kLeftOut, "WouldDeleteData", follower.runs, follower.installation.message};
+        return NameWorkload(follower, Standing::kLeftOut, "WouldDeleteData");
       const bool behind = follower.given == one.name() && follower.runs != one.name();
       if (!was_named && !(behind && (follower.obstacle == Obstacle::kReverted ||
                                      IsOverdue(follower, waves_[follower.wave], deadlines_))))
         return std::nullopt;
-      return NamedWorkload{Standing::kLeftOut, ReasonOf(follower, one.name()), follower.runs,
-                           follower.installation.message};
+      return NameWorkload(follower, Standing::kLeftOut, ReasonOf(follower, one.name()));
     });
     one.now.message = WithWorkloads("", one.now);
   }
@@ -284,8 +283,8 @@ class Round {
         return NamedWorkload{awaits_decision(follower) ? Standing::kBlocking : Standing::kLeftOut,
                              ToString(hold->reason), follower.runs};
       if (!has_it(follower) && !keeps_pod(follower) && (!was_named || follower.updated)) return std::nullopt;
-      return NamedWorkload{blocks(follower) || keeps_pod(follower) ? Standing::kBlocking : Standing::kLeftOut,
-                           reason_of(follower), follower.runs, follower.installation.message};
+      return NameWorkload(follower, blocks(follower) || keeps_pod(follower) ? Standing::kBlocking : Standing::kLeftOut,
+                          reason_of(follower));
     });
     const PlannedRelease* target = RollbackTarget(one);
     const bool is_writing = target != nullptr && std::ranges::any_of(followers_, blocks);
@@ -304,7 +303,7 @@ class Round {
       one.now.message += Say(language_, "; the previous release has no chart, so roll this chart back with Helm",
                              " ; la version précédente n'a pas de chart : annulez celui-ci avec Helm");
     const auto waiter = std::ranges::find_if(followers_, [&](const Follower& follower) {
-      return follower.owner_writes && !follower.installation.left_over && follower.runs == one.name() &&
+      return follower.WaitsForOwner() && !follower.installation.left_over && follower.runs == one.name() &&
              (blocks(follower) || keeps_pod(follower));
     });
     if (target != nullptr && one.release->has_chart && target->release->has_chart && waiter != followers_.end())
@@ -407,7 +406,7 @@ class Round {
 
   const std::vector<WaveRule>& waves_;
   const std::vector<Follower>& followers_;
-  std::vector<FollowerList> by_wave_;
+  std::vector<WaveMembers> by_wave_;
   Deadlines deadlines_;
   const Language language_;
   std::vector<PlannedRelease> releases_;

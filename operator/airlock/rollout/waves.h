@@ -94,6 +94,9 @@ struct DeletableData {
   WallTime created = WallTime::max();
 };
 
+// Who writes a workload's images. Its owner takes them from the namespace's ConfigMap.
+enum class ImageSource : std::uint8_t { kOperator, kOperatorAndOwner, kOwner };
+
 // A workload that follows the channel and is in a wave.
 struct Follower {
   kube::ObjectKey key;        // a TenantWorkload's, or with a name like "deployment/web"
@@ -110,14 +113,13 @@ struct Follower {
   WallTime given_since{};
   Duration unready_before{0};  // earlier unready times of the same pod: one that crashes is ready for moments
   Obstacle obstacle = Obstacle::kNone;
-  bool idle = false;                   // no ready pod has the images of `runs`
-  bool arrived = false;                // it has been ready with `given`
-  bool was_ready = true;               // when it got `given`
-  bool crashing = false;               // a container restarted or a pod failed within failAfter
-  WallTime progressed{};               // when one more pod last became ready with `given`
-  WallTime joined{};                   // when it entered the wave
-  bool shares_values = false;          // with others of its namespace, by the ConfigMap: they move together
-  bool owner_writes = false;           // its images, instead of the operator
+  bool idle = false;      // no ready pod has the images of `runs`
+  bool arrived = false;   // it has been ready with `given`
+  bool was_ready = true;  // when it got `given`
+  bool crashing = false;  // a container restarted or a pod failed within failAfter
+  WallTime progressed{};  // when one more pod last became ready with `given`
+  WallTime joined{};      // when it entered the wave
+  ImageSource image_source = ImageSource::kOperator;
   bool proven_images = false;          // all that it uses of `runs` are also in a release that has rolled out
   std::string same_images_as{};        // the newest such release, if one has them all
   std::optional<WallTime> fails_at{};  // set while whole pods keep failing: from when that counts, even if it is ready
@@ -137,6 +139,8 @@ struct Follower {
   Installation installation{};
   std::optional<DeletableData> data{};  // on one workload of each Helm release
 
+  bool ReadsConfigMap() const { return image_source != ImageSource::kOperator; }
+  bool WaitsForOwner() const { return image_source == ImageSource::kOwner; }
   bool ReadyWith(const std::string& release) const { return runs == release && ready && updated; }
   bool InstalledWith(const std::string& release) const { return ReadyWith(release) && installation.done(); }
 };

@@ -204,7 +204,7 @@ class OneWave : public ::testing::Test {
                                            .ready = true,
                                            .given_since = now,
                                            .arrived = true,
-                                           .shares_values = true,
+                                           .image_source = ImageSource::kOperatorAndOwner,
                                            .images = {image},
                                            .has_run = true});
   }

@@ -1,0 +1,79 @@
+#include "operator/airlock/rollout/workload_list.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace rempart::airlock {
+namespace {
+
+constexpr const char* kInstalling = "Installing";
+
+}  // namespace
+
+NamedWorkload NameWorkload(const Follower& follower, Standing standing, std::string reason) {
+  return {standing, std::move(reason), follower.runs, follower.installation.message};
+}
+
+std::string ReasonOf(const Follower& follower, const std::string& release) {
+  if (follower.installation.left_over && follower.given == release) return "LeftOver";
+  if (follower.installation.running() && follower.given == release && follower.ready) return kInstalling;
+  if (!follower.installation.done() && follower.given == release && follower.ready) return "WaitsForOwner";
+  if (follower.runs != release && follower.obstacle != Obstacle::kReverted) {
+    if (follower.given != release) return follower.installation.risks_claims ? "WouldDeleteData" : "Queued";
+    return follower.WaitsForOwner() ? "WaitsForOwner" : "ImageNotApplied";
+  }
+  if (follower.moving) return "NodeLost";
+  switch (follower.obstacle) {
+    case Obstacle::kPodsDenied:
+      return "PodsDenied";
+    case Obstacle::kUnschedulable:
+      return "Unschedulable";
+    case Obstacle::kPaused:
+      return "Paused";
+    case Obstacle::kManualUpdate:
+      return "ManualUpdate";
+    case Obstacle::kReverted:
+      return "ImageReverted";
+    case Obstacle::kPodsMissing:
+    case Obstacle::kNone:
+      break;
+  }
+  return "NotReady";
+}
+
+std::string ListWorkloads(const std::vector<WaveProgress>& waves, Standing standing) {
+  constexpr int kInMessage = 3;
+  std::string list;
+  int count = 0;
+  for (const WaveProgress& wave : waves)
+    for (const auto& [name, entry] : wave.workloads)
+      if (entry.standing == standing && ++count <= kInMessage)
+        list += fmt::format("{}{} ({})", list.empty() ? "" : ", ", name, entry.reason);
+  return count > kInMessage ? fmt::format("{}, … (+{})", list, count - kInMessage) : list;
+}
+
+std::string FindInstallerMessage(const std::vector<WaveProgress>& waves) {
+  for (const WaveProgress& wave : waves)
+    for (const auto& [name, entry] : wave.workloads)
+      if (!entry.message.empty() && entry.reason != kInstalling) return entry.message;
+  return {};
+}
+
+void BoundLists(std::vector<WaveProgress>& waves) {
+  std::size_t excused = 0, named = 0;
+  for (WaveProgress& wave : waves) {
+    wave.excused.resize(std::min(wave.excused.size(), kMaxNamedWorkloads - excused));
+    excused += wave.excused.size();
+  }
+  for (const Standing standing : {Standing::kFailed, Standing::kBlocking, Standing::kLeftOut}) {
+    for (WaveProgress& wave : waves) {
+      const std::size_t limit = kMaxNamedWorkloads + (standing == Standing::kFailed ? named : 0);
+      wave.unnamed += static_cast<int>(std::erase_if(
+          wave.workloads, [&](const auto& one) { return one.second.standing == standing && ++named > limit; }));
+    }
+  }
+}
+
+}  // namespace rempart::airlock

@@ -1,0 +1,21 @@
+// The entries of a Release's status.waves[].workloads. Pure; any thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "operator/airlock/rollout/waves.h"
+
+namespace rempart::airlock {
+
+NamedWorkload NameWorkload(const Follower& follower, Standing standing, std::string reason);
+// Why it is not ready with `release`, for the status.
+std::string ReasonOf(const Follower& follower, const std::string& release);
+// "acme/web (Unschedulable), …"; "" for none.
+std::string ListWorkloads(const std::vector<WaveProgress>& waves, Standing standing);
+// The words of the first installer that is in trouble; "" for none.
+std::string FindInstallerMessage(const std::vector<WaveProgress>& waves);
+// Cuts the lists of workloads to what a status can hold. Failures stay: they are state.
+void BoundLists(std::vector<WaveProgress>& waves);
+
+}  // namespace rempart::airlock

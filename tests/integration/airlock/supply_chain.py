@@ -17,6 +17,7 @@ from lib.process import Env, Process
 from lib.registry import FaultProxy, HttpsProxy, Registry, TokenService, basic_auth, create_registry_certificate
 from lib.supplier import custom_resource, follower, public_key
 from lib.wait import wait_until
+from lib.zot import Zot
 
 BUILDER = "https://ci.vendor.example"
 APPROVERS = ("anne", "bruno")
@@ -62,9 +63,14 @@ class SupplyChain:
         self.ca = self.tls[0].read_text()
         tokens = stack.enter_context(TokenService(self.tls, PERMISSIONS))
         self.proxy = stack.enter_context(HttpsProxy())
-        self.supplier = stack.enter_context(Registry("supplier", self.tls, f"https://login.test:{tokens.port}/token", "supplier.test"))
-        self.quarantine = stack.enter_context(Registry("quarantine", self.tls, f"https://127.0.0.1:{tokens.port}/token"))
-        self.region = stack.enter_context(Registry("region", self.tls, f"https://127.0.0.1:{tokens.port}/token"))
+
+        def start_registry(name: str, hostname: str = "127.0.0.1", login_host: str = "127.0.0.1") -> Registry | Zot:
+            if zot := os.environ.get("REMPART_ZOT"):
+                return stack.enter_context(Zot(zot, self.tls, {user: one[name] for user, one in PERMISSIONS.items() if name in one}, hostname))
+            return stack.enter_context(Registry(name, self.tls, f"https://{login_host}:{tokens.port}/token", hostname))
+
+        self.supplier = start_registry("supplier", "supplier.test", "login.test")
+        self.quarantine, self.region = start_registry("quarantine"), start_registry("region")
         self.front = stack.enter_context(FaultProxy(self.supplier.port, self.tls))
         self.source = f"supplier.test:{self.front.port}"
         hosts = [self.supplier.host, self.source, self.quarantine.host, self.region.host]

@@ -262,7 +262,7 @@ AirlockFacts ReadAirlockFacts(kube::View airlock) {
                     .waves_enforced = is_true("WavesEnforced"),
                     .scans = spec["evidence"]["vulnerabilities"].exists(),
                     .waves_by_labels = FindCondition(status, "WavesEnforced")["reason"].Str() == "NoNamespaceSelector",
-                    .needs_receiver = spec["source"]["channels"].Size() > 0,
+                    .needs_receiver = spec["source"]["channels"].Size() > 0 && spec["quarantine"].exists(),
                     .needs_evaluator = spec["quarantine"].exists()};
   spec["signatures"].ForEachElement([&](kube::View signer) {
     if (signer["unsigned"].Bool())

@@ -185,6 +185,13 @@ Result<std::vector<api::ReleaseImage>> ResolveImages(std::vector<ImageArgument> 
   return images;
 }
 
+// 1.0.0+up2 and 1.0.0+up3 are one version, but two tags.
+bool NamesOtherBuild(std::string_view given, std::string_view version) {
+  const auto build = [](std::string_view text) { return text.substr(std::min(text.find('+'), text.size())); };
+  const std::string_view wanted = build(airlock::WithoutRevision(given));
+  return !wanted.empty() && wanted != build(airlock::WithoutRevision(version));
+}
+
 // Resolves a version as the receiver does.
 Result<std::vector<api::ReleaseImage>> ResolveChannel(const api::Airlock& airlock, const ReleaseArguments& arguments,
                                                       const ReleaseDeps& deps) {
@@ -199,7 +206,8 @@ Result<std::vector<api::ReleaseImage>> ResolveChannel(const api::Airlock& airloc
   const auto offer = source ? reception::ListVersions(**source, channel, {}) : Fail(source.error());
   if (!offer) return Fail(offer.error());
   for (const reception::OfferedVersion& one : offer->versions)
-    if (airlock::CompareVersions(one.version, arguments.version) == 0)
+    if (airlock::CompareVersions(one.version, arguments.version) == 0 &&
+        !NamesOtherBuild(arguments.version, one.version))
       return reception::ResolveVersion(**source, channel, one, {});
   return Fail(Error::NotFound(fmt::format("{} has no version {} of channel {}", RegistriesOf(airlock).front().host,
                                           arguments.version, arguments.channel)));
@@ -269,7 +277,8 @@ CommandResult CreateRelease(const ReleaseArguments& arguments, const ReleaseDeps
   const auto revised = arguments.revise ? FindRevised(earlier, arguments) : nullptr;
   if (!revised) return Unusable(revised.error());
   if (*revised != nullptr) KeepTags(**revised, given);
-  auto images = arguments.images.empty() && !arguments.revise
+  auto images = arguments.images.empty() && (*revised == nullptr ||
+                                             (given.empty() && NamesOtherBuild(arguments.version, (*revised)->version)))
                     ? ResolveChannel(**airlock, arguments, deps)
                     : ResolveImages(std::move(given), *airlock, earlier, arguments.channel, deps, warnings);
   if (!images) return Unusable(images.error());

@@ -55,11 +55,14 @@ bool IsNewerRelease(const Stores& stores, const std::string& name, const std::st
 
 // The Helm releases of a namespace read one ConfigMap, so none can be updated without the others.
 void ShareRiskToClaims(std::vector<Follower>& followers) {
-  std::set<std::string> namespaces;
+  std::map<std::string, UninstallRisk> by_namespace;
   for (const Follower& one : followers)
-    if (one.installation.risks_claims) namespaces.insert(one.key.ns);
+    if (const UninstallRisk& risk = one.installation.uninstall_risk;
+        risk.exists() && !by_namespace[one.key.ns].on_failure)
+      by_namespace[one.key.ns] = risk;
   for (Follower& one : followers)
-    if (one.ReadsConfigMap() && namespaces.contains(one.key.ns)) one.installation.risks_claims = true;
+    if (const auto it = by_namespace.find(one.key.ns); it != by_namespace.end() && one.ReadsConfigMap())
+      one.installation.uninstall_risk = it->second;
 }
 
 }  // namespace

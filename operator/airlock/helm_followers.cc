@@ -65,12 +65,7 @@ std::pair<Installation, TaskProgress> Followers::AskInstaller(const api::Airlock
   if (tasks.failure && tasks.failure->began > installation.installed.value_or(WallTime::max())) tasks.failure.reset();
   if (tasks.is_running) installation.phase = Installation::Phase::kRunning;
   installation.attempted = helm.FindAttempted();
-  installation.risks_claims = flux != nullptr && flux->uninstalls_on_failure &&
-                              (!memory_.helm.ClaimsOf(helm.key()).empty() ||
-                               std::ranges::any_of(helm.workloads(), &api::Child::deletes_claims));
-  if (installation.risks_claims && installation.done())
-    installation.message = "HelmRelease " + flux->meta.key.ToString() +
-                           " would delete claims if an upgrade failed: set upgrade.remediation.strategy to rollback";
+  installation.uninstall_risk = helm.FindUninstallRisk();
   return {std::move(installation), std::move(tasks)};
 }
 
@@ -86,10 +81,8 @@ void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallat
   const auto given = memory_.stores.releases.Get({"", memory_.assignments.Get(PlainKey(*first)).value_or("")});
   auto [installation, tasks] = AskInstaller(airlock, helm, given, wave, now);
 
-  const Installation shared{.phase = installation.phase,
-                            .message = installation.message,
-                            .risks_claims = installation.risks_claims,
-                            .installed = installation.installed};
+  const Installation shared{
+      .phase = installation.phase, .message = installation.message, .installed = installation.installed};
   const bool has_installer = given && helm.HasInstaller(*given);
   const bool is_installed =
       has_installer && given->chart && shared.done() && (helm.flux() == nullptr || shared.installed);

@@ -18,7 +18,7 @@ using InstallPhase = api::HelmInstall::Phase;
 
 // Whether a value of api::kHelmChartLabel names any version of this chart, rather than a subchart.
 bool IsLabelOf(std::string_view label, const api::ReleaseImage& chart) {
-  const std::string name = chart.repository.substr(chart.repository.rfind('/') + 1) + "-";
+  const std::string name = ChartNameOf(chart) + "-";
   if (!label.starts_with(name)) return false;
   label.remove_prefix(name.size());
   if (label.starts_with('v')) label.remove_prefix(1);
@@ -207,6 +207,18 @@ Installation HelmInstallation::ReportOf(const api::Release& release) const {
   if (!report_ || !IsInstallOf(*report_, release) || report_->phase == InstallPhase::kDeployed) return {};
   if (report_->phase == InstallPhase::kRunning) return {.phase = Installation::Phase::kRunning};
   return {.phase = Installation::Phase::kPending, .failure = InstallFailure{.release = release.meta.key.name}};
+}
+
+UninstallRisk HelmInstallation::FindUninstallRisk() const {
+  if (!flux_ || (memory_.helm.ClaimsOf(key_).empty() && std::ranges::none_of(workloads_, &api::Child::deletes_claims)))
+    return {};
+  UninstallRisk risk{.helm_release = flux_->meta.key.ToString(), .on_failure = flux_->uninstalls_on_failure};
+  if (!flux_->uninstalls_if_renamed || flux_->status.installed_chart.empty()) return risk;
+  risk.chart_names = {flux_->status.installed_chart};
+  // A Release has only its chart's repository, which a mirror may name otherwise.
+  for (const api::ReleasePtr& release : memory_.stores.ReleasedWith(ChartKey(flux_->status.chart_digest)))
+    if (release->chart) risk.chart_names.insert(ChartNameOf(*release->chart));
+  return risk;
 }
 
 std::optional<DeletableData> HelmInstallation::FindNewestData() const {

@@ -45,6 +45,7 @@ class HelmInstallation {
   bool HasInstaller(const api::Release& release) const { return flux_ || HasAttempted(release); }
   // The release of the installer's last attempt; "" if that is not known.
   std::string FindAttempted() const;
+  UninstallRisk FindUninstallRisk() const;
   std::optional<DeletableData> FindNewestData() const;
 
  private:

@@ -115,6 +115,9 @@ FluxStatus ReadFluxStatus(kube::View object, std::int64_t generation) {
   FluxStatus read{.message = CleanText(ready["message"].Str(), kMaxFluxMessage),
                   .chart_digest = KnownText(status["lastAttemptedRevisionDigest"]),
                   .chart_version = KnownText(status["lastAttemptedRevision"])};
+  status["history"].ForEachElement([&](kube::View snapshot) {
+    if (read.installed_chart.empty()) read.installed_chart = KnownText(snapshot["chartName"]);
+  });
   const bool has_attempted = status["lastAttemptedGeneration"].Int() == generation;
   const std::string_view state = ready["observedGeneration"].Int() == generation ? ready["status"].Str() : "";
   const std::string_view reason = ready["reason"].Str();
@@ -154,6 +157,7 @@ Result<FluxRelease> DecodeFluxRelease(kube::View object) {
       .values_digest = DigestOf(CompactJson(ParseJson(values).value_or(Json()))),
       .uninstalls_on_failure = remediation["strategy"].Str() == "uninstall" &&
                                (remediation["retries"].Int() != 0 || remediation["remediateLastFailure"].Bool()),
+      .uninstalls_if_renamed = spec["upgrade"]["chartNameChangeStrategy"].Str() != "InPlaceUpdate",
       .reset_request = KnownText(object["metadata"]["annotations"][kFluxResetAnnotation])};
 }
 

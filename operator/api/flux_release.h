@@ -28,6 +28,7 @@ struct FluxStatus {
   WallTime since{};  // when it became blocked, or when the action began that failed or made it ready
   // Of the last attempt. Only a chart from an OCIRepository has a digest.
   std::string chart_digest{}, chart_version{};
+  std::string installed_chart{};  // its name
   // Of a failure.
   bool timed_out = false;       // Helm stopped waiting, and nothing was rolled back
   bool is_stalled = false;      // Flux does not try again by itself
@@ -43,6 +44,7 @@ struct FluxRelease {
   std::vector<std::string> digests{};
   std::string values_digest{};
   bool uninstalls_on_failure = false;  // of an upgrade
+  bool uninstalls_if_renamed = false;  // the chart
   std::string reset_request{};         // the last request to try again
 };
 // kNotFound if it installs into another cluster.

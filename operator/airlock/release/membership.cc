@@ -84,6 +84,10 @@ bool MayFollow(const cache::Caches& caches, const cache::ChildPtr& child) {
   return child && (child->subscription || (child->helm && caches.HasSubscribers(child->meta.key.ns)));
 }
 
+std::string ChartNameOf(const api::ReleaseImage& chart) {
+  return chart.repository.substr(chart.repository.rfind('/') + 1);
+}
+
 std::string ChartIdOf(const api::ReleaseImage& chart) {
   constexpr std::size_t kFluxDigits = 12;
   return chart.digest.substr(chart.digest.find(':') + 1, kFluxDigits);

@@ -61,6 +61,8 @@ struct ImageMatch {
 std::vector<ImageMatch> MatchImages(const api::Child& child, const api::UpdateSource* update,
                                     const api::Release& release, const Stores& stores);
 
+// `helm push` names a repository after its chart.
+std::string ChartNameOf(const api::ReleaseImage& chart);
 // The beginning of the chart's digest, as Flux writes it into the chart's version.
 std::string ChartIdOf(const api::ReleaseImage& chart);
 

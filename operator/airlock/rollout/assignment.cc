@@ -133,10 +133,17 @@ class WaveAssignment {
   }
 
   std::string Target(const Follower& follower) const {
+    std::string due = Due(follower);
+    const PlannedRelease* release = follower.installation.uninstall_risk.exists() ? Find(due) : nullptr;
+    const bool is_safe =
+        release == nullptr || follower.installation.uninstall_risk.OfUpdate(release->release->chart_name).empty();
+    return is_safe || MustLeave(follower) ? due : Kept(follower);
+  }
+
+  std::string Due(const Follower& follower) const {
     const auto in_window = [&](const PlannedRelease& one) {
       return IsStarting(follower) || WindowIsOpen(in_.rule, *one.release);
     };
-    if (follower.installation.risks_claims && !MustLeave(follower)) return Kept(follower);
     const PlannedRelease* held = Held(follower);
     if (wave_ != nullptr && !HasFailed(follower, *wave_) && (held == nullptr || !held->NewerThan(in_.current)) &&
         (follower.runs == in_.current->name() || (in_.advances && in_window(*in_.current))))

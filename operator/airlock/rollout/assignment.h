@@ -37,7 +37,8 @@ struct RollbackHold {
 
   const PlannedRelease* release;
   Reason reason;
-  std::string data{};  // as DeletableData::name
+  std::string data{};    // as DeletableData::name
+  std::string advice{};  // instead, as UninstallRisk gives it
 };
 using RollbackHolds = std::map<kube::ObjectKey, RollbackHold>;  // by follower
 

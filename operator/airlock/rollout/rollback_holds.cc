@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <utility>
 
 namespace rempart::airlock {
 namespace {
@@ -92,6 +93,13 @@ struct HoldCase {
     return nullptr;
   }
 
+  // Returns what to do if Flux would uninstall the chart to roll back, or "".
+  std::string FindRenamedChart() const {
+    const auto target = std::ranges::find_if(releases.subspan(1), HasRolledOut);
+    return target == releases.end() ? ""
+                                    : group.first().installation.uninstall_risk.OfRename(target->release->chart_name);
+  }
+
   std::optional<RollbackHold> Decide() const {
     const PlannedRelease& one = releases.front();
     const std::string& name = one.name();
@@ -110,6 +118,8 @@ struct HoldCase {
     if (one.stops && !one.Withdrawn() && (runs || group.Any(began)))
       return RollbackHold{&one, HoldReason::kStopsOnFailure};
     if (!runs) return std::nullopt;
+    if (std::string advice = FindRenamedChart(); !advice.empty())
+      return RollbackHold{&one, HoldReason::kWouldDeleteData, "", std::move(advice)};
     const bool is_leaving = group.Any([&](const Follower& member) { return IsOlder(releases, member.given, one); });
     // Once Helm is on its way back, the older chart may create claims of its own.
     const bool has_begun =
@@ -144,7 +154,28 @@ const Follower* FindDown(const RollbackGuard& guard, const PlannedRelease& relea
   return nullptr;
 }
 
-RollbackProblem DescribeDataHold(const std::string& ns, const std::string& data, api::Language language) {
+std::string DescribeDown(const Follower& down, const std::string& release, api::Language language) {
+  const std::string& words = down.installation.message;
+  if (down.installation.failure && down.ReadyWith(down.given))
+    return Say(language,
+               "{} is ready after the rollback, but Helm failed to install all of {}{}. Correct the values or the "
+               "object that Helm names, and install it again",
+               "{} est prêt après le retour arrière, mais Helm n'a pas pu installer tout {}{}. Corrigez les valeurs ou "
+               "l'objet que Helm nomme, puis réinstallez",
+               down.key.ToString(), down.given, words.empty() ? "" : " (" + words + ")");
+  return Say(language,
+             "{0} is down after the rollback. To give it the release back, run: kubectl rempart release forward "
+             "{1} -n {2}",
+             "{0} est en panne après le retour arrière. Pour lui rendre la version, exécutez : kubectl rempart "
+             "release forward {1} -n {2}",
+             down.key.ToString(), release, down.key.ns);
+}
+
+RollbackProblem DescribeDataHold(const std::string& ns, const RollbackHold& hold, api::Language language) {
+  const std::string& data = hold.data;
+  if (!hold.advice.empty())
+    return {ToString(hold.reason), Say(language, "namespace {} keeps the release: {}",
+                                       "l'espace de noms {} garde la version : {}", ns, hold.advice)};
   if (data.empty())
     return {
         ToString(HoldReason::kWouldDeleteData),
@@ -182,7 +213,9 @@ void RollbackGuard::Watch(PlannedRelease& release) const {
     for (const Follower* one : by_wave[rule - waves.begin()].followers) {
       const bool had_it = one->came_from == release.name() || (one->came_from_unknown && is_recent);
       if (is_recent) RememberExcuse(*one, had_it && one->runs != release.name(), wave);
-      if ((had_it || one->runs == release.name()) && IsOlder(newest_first, one->given, release))
+      // A failed hook leaves the workloads as they were, and Helm must still roll back.
+      const bool had_failed = is_recent && HasFailed(*one, wave);
+      if ((had_it || had_failed || one->runs == release.name()) && IsOlder(newest_first, one->given, release))
         RecordFailure(*one, release, had_it && one->runs == one->given && FindPodFailure(*one, *rule, deadlines), wave,
                       deadlines);
     }
@@ -228,13 +261,7 @@ RollbackProblem RollbackGuard::FindProblem(const PlannedRelease& release, const 
   }
   RollbackProblem problem;
   if (const Follower* down = FindDown(*this, release))
-    problem = {kRollbackFailed,
-               Say(language,
-                   "{0} is down after the rollback. To give it the release back, run: kubectl rempart release forward "
-                   "{1} -n {2}",
-                   "{0} est en panne après le retour arrière. Pour lui rendre la version, exécutez : kubectl rempart "
-                   "release forward {1} -n {2}",
-                   down->key.ToString(), release.name(), down->key.ns)};
+    problem = {kRollbackFailed, DescribeDown(*down, release.name(), language)};
   if (stopped != nullptr)
     problem = {kRollbackFailed,
                (problem.message.empty() ? "" : problem.message + Say(language, "; ", " ; ")) +
@@ -245,7 +272,7 @@ RollbackProblem RollbackGuard::FindProblem(const PlannedRelease& release, const 
                        "comme {0}. Pour continuer, exécutez : kubectl rempart release abort {1} --force",
                        stopped->first.ToString(), release.name())};
   if (problem.reason.empty() && keeps_data != nullptr)
-    return DescribeDataHold(keeps_data->first.ns, keeps_data->second.data, language);
+    return DescribeDataHold(keeps_data->first.ns, keeps_data->second, language);
   return problem;
 }
 

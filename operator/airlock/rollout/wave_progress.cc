@@ -125,6 +125,11 @@ class WaveStep {
       --wave_.total;
       Name(follower, Standing::kLeftOut, std::move(reason));
     };
+    if (auto entry = NameUninstallRisk(follower, in_.release)) {
+      --wave_.total;
+      wave_.workloads[follower.key.ToString()] = *std::move(entry);
+      return;
+    }
     if (Arrived(follower)) {
       if (follower.runs != release_ || deadlines_.Passed(follower.since + rule_.fail_after))
         leave_out(ReasonOf(follower, release_));
@@ -132,8 +137,7 @@ class WaveStep {
     }
     if (wave_.soak_started || wave_.state == WaveState::kDone) return leave_out(ReasonOf(follower, release_));
     const bool assigned = follower.given == release_ || follower.runs == release_;
-    if (assigned ? follower.installation.left_over : follower.installation.risks_claims)
-      return leave_out(ReasonOf(follower, release_));
+    if (assigned && follower.installation.left_over) return leave_out(ReasonOf(follower, release_));
     // A suspect gets the time to fail first, and so does an installer that is at work or in trouble.
     const bool is_suspect = in_.Changes(follower) && (IsSuspect(follower, wave_) || follower.crashing);
     const bool may_fail =

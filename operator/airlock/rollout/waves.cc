@@ -234,8 +234,7 @@ class Round {
   void UpdateLeftOut(PlannedRelease& one) {
     RenameWorkloads(one, [&](const Follower& follower, bool was_named) -> std::optional<NamedWorkload> {
       if (follower.InstalledWith(one.name())) return std::nullopt;
-      if (follower.installation.risks_claims && follower.runs != one.name())
-        return NameWorkload(follower, Standing::kLeftOut, "WouldDeleteData");
+      if (auto entry = NameUninstallRisk(follower, *one.release)) return entry;
       const bool behind = follower.given == one.name() && follower.runs != one.name();
       if (!was_named && !(behind && (follower.obstacle == Obstacle::kReverted ||
                                      IsOverdue(follower, waves_[follower.wave], deadlines_))))
@@ -248,9 +247,12 @@ class Round {
   void RollBack(PlannedRelease& one) {
     const State was = one.now.state;
     const bool aborted = one.release->aborted || was == State::kAborted;
-    const auto has_it = [&](const Follower& follower) {
-      return follower.runs == one.name() || follower.given == one.name();
+    // After a remediation the workloads have the earlier release, and Flux may still retry this one.
+    const auto installs_it = [&](const Follower& follower) {
+      return follower.runs == one.name() ||
+             (follower.installation.attempted == one.name() && !follower.installation.done());
     };
+    const auto has_it = [&](const Follower& follower) { return installs_it(follower) || follower.given == one.name(); };
     // A rollback that has ended never begins again, whatever tenants write.
     const auto blocks = [&](const Follower& follower) {
       if (was == State::kAborted || was == State::kRolledBack || !has_it(follower)) return false;
@@ -303,7 +305,7 @@ class Round {
       one.now.message += Say(language_, "; the previous release has no chart, so roll this chart back with Helm",
                              " ; la version précédente n'a pas de chart : annulez celui-ci avec Helm");
     const auto waiter = std::ranges::find_if(followers_, [&](const Follower& follower) {
-      return follower.WaitsForOwner() && !follower.installation.left_over && follower.runs == one.name() &&
+      return follower.WaitsForOwner() && !follower.installation.left_over && installs_it(follower) &&
              (blocks(follower) || keeps_pod(follower));
     });
     if (target != nullptr && one.release->has_chart && target->release->has_chart && waiter != followers_.end())

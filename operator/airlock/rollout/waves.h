@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "operator/airlock/rollout/metric_checks.h"
+#include "operator/airlock/rollout/uninstall_risk.h"
 #include "operator/airlock/rollout/windows.h"
 #include "operator/api/airlock.h"
 #include "operator/api/language.h"
@@ -75,8 +76,7 @@ struct Installation {
   Phase phase = Phase::kDone;
   std::string message{};   // the installer's own, unless it is done
   bool left_over = false;  // the installed chart lacks this workload, and Helm kept it
-  // Flux would uninstall the chart, with its claims, if an upgrade failed. So the namespace gets none.
-  bool risks_claims = false;
+  UninstallRisk uninstall_risk{};
   std::optional<WallTime> installed{};  // when Flux was first seen to have installed it: later changes are the tenant's
   // On one workload of each Helm release.
   std::optional<InstallFailure> failure{};
@@ -215,6 +215,7 @@ struct Candidate {
   bool stops_on_failure = false, forces_rollback = false;
   std::vector<std::string> forward{};         // namespaces that its rollback leaves out
   std::vector<std::string> changed_images{};  // by name: those that no release has rolled out
+  std::string chart_name{};
 };
 
 // A metric check whose query is due.

@@ -16,12 +16,19 @@ NamedWorkload NameWorkload(const Follower& follower, Standing standing, std::str
   return {standing, std::move(reason), follower.runs, follower.installation.message};
 }
 
+std::optional<NamedWorkload> NameUninstallRisk(const Follower& follower, const Candidate& release) {
+  if (follower.given == release.name || follower.runs == release.name) return std::nullopt;
+  std::string advice = follower.installation.uninstall_risk.OfUpdate(release.chart_name);
+  if (advice.empty()) return std::nullopt;
+  return NamedWorkload{Standing::kLeftOut, "WouldDeleteData", follower.runs, std::move(advice)};
+}
+
 std::string ReasonOf(const Follower& follower, const std::string& release) {
   if (follower.installation.left_over && follower.given == release) return "LeftOver";
   if (follower.installation.running() && follower.given == release && follower.ready) return kInstalling;
   if (!follower.installation.done() && follower.given == release && follower.ready) return "WaitsForOwner";
   if (follower.runs != release && follower.obstacle != Obstacle::kReverted) {
-    if (follower.given != release) return follower.installation.risks_claims ? "WouldDeleteData" : "Queued";
+    if (follower.given != release) return "Queued";
     return follower.WaitsForOwner() ? "WaitsForOwner" : "ImageNotApplied";
   }
   if (follower.moving) return "NodeLost";

@@ -1,6 +1,7 @@
 // The entries of a Release's status.waves[].workloads. Pure; any thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,6 +10,8 @@
 namespace rempart::airlock {
 
 NamedWorkload NameWorkload(const Follower& follower, Standing standing, std::string reason);
+// Returns an entry if the workload does not get the release, because Flux would delete its claims.
+std::optional<NamedWorkload> NameUninstallRisk(const Follower& follower, const Candidate& release);
 // Why it is not ready with `release`, for the status.
 std::string ReasonOf(const Follower& follower, const std::string& release);
 // "acme/web (Unschedulable), …"; "" for none.

@@ -157,6 +157,10 @@ ChartFindings FindDeletedByRollback(const RenderedChart& before, const RenderedC
 
 ChartFindings FindIrreversible(const RenderedChart& before, const RenderedChart& after) {
   ChartFindings findings;
+  if (!before.name.empty() && before.name != after.name)
+    findings.push_back({"renamed", fmt::format("the chart {} is now named {}. Flux uninstalls it first, unless the "
+                                               "HelmRelease has upgrade.chartNameChangeStrategy: InPlaceUpdate",
+                                               before.name, after.name)});
   for (const auto& [key, form] : FindDropped(before, after)) {
     if (IsDeletableData(key, *form))
       findings.push_back({key.Name(), key.Name() + " is removed, which can delete its data"});

@@ -10,6 +10,7 @@
 #include "operator/rules/kinds.h"
 #include "src/base/json_members.h"
 #include "src/manifest/for_each_object.h"
+#include "src/manifest/yaml.h"
 
 namespace rempart::cli {
 namespace {
@@ -119,6 +120,8 @@ Result<RenderedChart> RenderChart(HelmInput input, const RunHelm& run_helm) {
     return output ? AddRendered(*output, into) : Fail(output.error());
   };
   RenderedChart chart{.files = *std::move(files)}, again;
+  chart.name =
+      MemberText(manifest::ParseYaml(chart.files["Chart.yaml"], manifest::YamlScalars::kText).value_or(Json()), "name");
   chart.in_crds_folder = FindInCrdsFolders(chart.files);
   Status rendered = render(chart);
   if (rendered) rendered = render(again);

@@ -43,6 +43,7 @@ struct RenderedChart {
   std::map<ChartObjectKey, std::set<std::string>> random_fields;
   std::set<std::string> random_names;   // of objects with a new name in each render, as ChartObjectKey::Name
   std::set<std::string> unknown_kinds;  // "Assign.mutations.gatekeeper.sh": they may be cluster-scoped
+  std::string name;                     // from its Chart.yaml
   oci::ChartFiles files;
   std::set<std::string> rendered_files;
   std::set<ChartObjectKey> in_crds_folder;  // Helm installs them once, and never upgrades or deletes them

@@ -47,6 +47,22 @@ std::optional<api::HelmInstall> FindReport(const DueRelease& due, const std::str
   return found == due.installs.end() ? std::nullopt : std::optional(*found);
 }
 
+// Returns the way out of a failure that the API server's words identify, or "".
+std::string AdviseOnFailure(const HelmRevision& failure, const TenantValues& values) {
+  const std::string& why = failure.description;
+  if (why.contains("field can not be less than"))
+    return fmt::format("hint: a claim cannot shrink. Run this again with its present size in your values{}\n",
+                       values.restored_revision != 0 ? ", and with `-- --reset-values`, since this is a rollback" : "");
+  // Helm 3 creates a hook's object, and Helm 4 applies it.
+  if (why.contains("hooks failed") &&
+      (why.contains("already exists") || (why.contains("Job.batch") && why.contains("field is immutable"))))
+    return "hint: an earlier run of that hook has left its object. Delete it, and run this again\n";
+  if (why.contains("updates to statefulset spec for fields other than"))
+    return "hint: Helm cannot change that field. Delete the StatefulSet with `kubectl delete --cascade=orphan`, which "
+           "keeps its pods and claims, and run this again\n";
+  return {};
+}
+
 // One run of the command. Everything that it refers to must outlive it.
 class Deployer {
  public:
@@ -109,8 +125,12 @@ class Deployer {
 
   std::expected<DueRelease, CommandResult> AwaitTurn() {
     const std::string& wanted = arguments_.version;
-    const auto order = [&](const std::string& version) {
-      return version.empty() ? std::weak_ordering::less : std::weak_ordering(airlock::CompareVersions(version, wanted));
+    // A pipeline that names a version also installs its revisions.
+    const bool names_revision = airlock::WithoutRevision(wanted) != wanted;
+    const auto order = [&](std::string_view version) {
+      return version.empty()
+                 ? std::weak_ordering::less
+                 : airlock::CompareVersions(names_revision ? version : airlock::WithoutRevision(version), wanted);
     };
     const auto is_decided = [&](const DueRelease& now) {
       if (wanted.empty() || order(now.version) == 0) return !now.version.empty();
@@ -275,8 +295,12 @@ class Deployer {
           "warning: these values are no longer set: {}. `helm get values {} -n {} --revision {}` prints them\n",
           dropped, name, ns_.name(), revision - 1));
     const auto in_chart = claims.empty() ? std::set<std::string>() : storage_.Claims(name);
+    const auto workloads = claims.empty() ? std::vector<HelmWorkload>() : ns_.ListHelmWorkloads();
+    if (!in_chart || !workloads) return;
     for (const std::string& claim : claims)
-      if (in_chart && !in_chart->contains(claim))
+      if (!in_chart->contains(claim) && std::ranges::none_of(*workloads, [&](const HelmWorkload& one) {
+            return std::ranges::count(one.claims, claim) > 0;
+          }))
         context_.Show(
             fmt::format("warning: the chart no longer has the claim {0}. It is kept, unless it opted out. If its data "
                         "is not needed, run: "
@@ -306,9 +330,11 @@ class Deployer {
     const auto is_new_failure = [&](const HelmRevision& one) {
       return one.number >= report.revision && one.status == "failed";
     };
-    reported_failure_ =
-        exit == UserHelm::Exit::kFailed && !was_deployed &&
-        std::ranges::any_of(storage_.History(name).value_or(std::vector<HelmRevision>()), is_new_failure);
+    const auto history = exit == UserHelm::Exit::kFailed ? storage_.History(name).value_or(std::vector<HelmRevision>())
+                                                         : std::vector<HelmRevision>();
+    const auto failure = std::ranges::find_if(history, is_new_failure);
+    reported_failure_ = !was_deployed && failure != history.end();
+    if (failure != history.end()) context_.Show(AdviseOnFailure(*failure, values));
     const auto running = succeeded || reported_failure_ ? LabelWorkloads(name, due) : 0;
     report.phase = succeeded ? DeployPhase::kDeployed : DeployPhase::kFailed;
     if (auto done = ns_.Report(name, succeeded || reported_failure_ ? &report : last); !done)

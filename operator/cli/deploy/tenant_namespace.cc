@@ -96,6 +96,8 @@ Result<std::vector<HelmWorkload>> TenantNamespace::ListHelmWorkloads() {
       const kube::View pod = (resource == &api::kCronJobs ? spec["jobTemplate"]["spec"] : spec)["template"]["spec"];
       for (api::ContainerImage& container : api::ReadContainerImages(pod))
         one.images.push_back(std::move(container.image));
+      pod["volumes"].ForEachElement(
+          [&](kube::View volume) { one.claims.emplace_back(volume["persistentVolumeClaim"]["claimName"].Str()); });
       if (!one.helm_release.empty() && metadata["ownerReferences"].Size() == 0) workloads.push_back(std::move(one));
     };
     kube::ListCall call;

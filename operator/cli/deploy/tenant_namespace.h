@@ -25,6 +25,7 @@ struct HelmWorkload {
   const kube::Resource* resource;
   std::string name, helm_release, channel;
   std::vector<std::string> images;
+  std::vector<std::string> claims{};  // that it mounts
 };
 
 // The API client must outlive it.

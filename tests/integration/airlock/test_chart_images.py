@@ -152,7 +152,8 @@ def test_revision_rolls_out_an_image_fix_and_then_new_values(region: Region) -> 
     def revise(number: int, *images: str) -> str:
         has(app.release("create", app.name, "1.0.0", "--revise", *images, "--airlock", app.name).stdout, f"revised-1.0.0-r.{number} created")
         review = app.approve(f"1.0.0-r.{number}")
-        app.deploy("a", f"1.0.0+r.{number}")
+        app.wait_for_due("a", f"1.0.0+r.{number}")
+        app.deploy("a", "1.0.0" if number == 1 else f"1.0.0+r.{number}")
         app.wait_for(f"1.0.0-r.{number}", "RolledOut")
         return review
 
@@ -165,6 +166,16 @@ def test_revision_rolls_out_an_image_fix_and_then_new_values(region: Region) -> 
     assert field(app.api.get("Deployment", "more", "revised-a"), "spec.template.spec.containers.0.env.0.value") == "debug"
     app.wait_for_pod("a", fix)
     has(app.release("create", app.name, "3.0.0", "--revise", "--airlock", app.name, status=2).output, "has no Release of version 3.0.0")
+
+
+def test_build_metadata_selects_the_charts_tag(region: Region) -> None:
+    app = App(region, "built", "a")
+    app.offer("1.0.0+up1", db_tag="1", app_version="1")
+    digest = region.push_chart(package(layered_chart(app.name, "1"), "1.0.0+up2", "1"), app.name)
+    create = ("create", app.name, "1.0.0+up2", "--airlock", app.name)
+    has(app.release(*create, status=2).output, "add --revise")
+    has(app.release(*create, "--revise").stdout, digest, "built-1.0.0-up1.r.1 created")
+    assert "receiver" not in region.cluster.run("kubectl-rempart", "status", status=None).stdout, "a channel alone receives nothing"
 
 
 def test_lookup_needs_acceptance_only_if_it_is_used_and_has_changed(region: Region) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from supply_chain import has
 
-from lib.api import Object, field
+from lib.api import Object, condition, field
 from lib.chart_tenants import App, Region, reviewed_permissions
 from lib.charts import Files, package, role_files
 from lib.helm import helm3, newest_helm
@@ -97,6 +97,33 @@ def test_failed_hook_counts_although_helm_deletes_it(region: Region) -> None:
     app.approve("1.1.0")
     plain_upgrade(app, "canary", "1.1.0", status=1)
     app.wait_for("1.1.0", "WentBack", "the chart's job/migrate failed")
+
+
+def test_rollback_that_helm_cannot_install_says_how_to_go_on(region: Region) -> None:
+    def hook(container: Object | None = None, deadline: int = 600) -> Files:
+        return {path: text.replace("before-hook-creation,hook-succeeded,hook-failed", "hook-succeeded").replace(
+            '"backoffLimit"', f'"activeDeadlineSeconds": {deadline}, "backoffLimit"') for path, text in migration(container).items()}
+
+    app = App(region, "stuck", "canary")
+    app.roll_out("1.0.0", "canary", files=hook())
+    app.offer("1.1.0", hook(NO_NODE, deadline=1))
+    app.approve("1.1.0")
+    has(app.deploy("canary", "1.1.0", "--follow", status=1), "hint: an earlier run of that hook has left its object")
+    app.api.wait_for_condition("Release", "stuck-1.1.0", "RollbackHealthy", status="False", message="is ready after the rollback, but Helm failed")
+    region.cluster.kubectl("delete", "job/migrate", "-n", "stuck-canary")
+    app.deploy("canary")
+    app.api.wait_for("Release", "stuck-1.1.0", lambda one: condition(one, "RollbackHealthy").get("status") != "False")
+
+
+def test_claim_that_the_tenant_mounts_by_name_is_not_called_unused(region: Region) -> None:
+    app = App(region, "mounted", "canary")
+    web = workload("Deployment", "web", chart_pod(WEB_IMAGE, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]), labels=LABELS)
+    web["spec"]["replicas"] = 0
+    app.offer("1.0.0", {"templates/web.yaml": template(web)} | only_if("not .Values.existing", {"templates/data.yaml": template(claim("data"))}))
+    app.approve("1.0.0")
+    app.deploy("canary", "1.0.0")
+    assert "kubectl delete pvc" not in app.deploy("canary", "--", "--set", "existing=true")
+    assert claim_uid(app, "data")
 
 
 def test_failed_first_install_uses_the_failure_budget(region: Region) -> None:

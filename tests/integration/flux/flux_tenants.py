@@ -39,7 +39,7 @@ class FluxRegion(Region):
             self.cluster.install_crds(one)
         self.api.create_namespace(HOME)
         in_france = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "topology.kubernetes.io/region", "operator": "In", "values": ["fr-par"]}]}]}
-        for number in range(4):  # Helm waits until a claim is bound
+        for number in range(8):  # Helm waits until a claim is bound
             self.api.create({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"volume-{number}"},
                              "spec": {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": "/volume"},
                                       "nodeAffinity": {"required": in_france}}})

@@ -134,6 +134,23 @@ def test_remediation_hides_no_failure_and_deletes_no_claim(region: FluxRegion) -
     assert app.api.get("PersistentVolumeClaim", "data", "heal-canary")["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep"
 
 
+def test_renamed_chart_waits_until_flux_would_upgrade_in_place(region: FluxRegion) -> None:
+    app = FluxApp(region, "named", "canary")
+    source, release = with_fixed_source(*app.recipe("canary"))
+    app.commit(source, release)
+    app.ship("1.0.0", DATA)
+    app.wait_for("1.0.0", "RolledOut")
+    before = claim_uid(app, "canary")
+    app.offer("2.0.0", DATA, db_tag="1", chart_name="named-ce")
+    assert "! renamed: the chart named is now named named-ce" in app.approve("2.0.0")
+    app.wait_for("2.0.0", "RollingOut", "set upgrade.chartNameChangeStrategy to InPlaceUpdate")
+    assert app.due("canary") == "1.0.0"
+    release["spec"]["upgrade"] = {"chartNameChangeStrategy": "InPlaceUpdate"}
+    app.commit(source, release)
+    app.wait_for("2.0.0", "RolledOut")
+    assert claim_uid(app, "canary") == before
+
+
 def test_retry_of_a_stopped_release_rolls_nothing_back_and_makes_flux_try_again(region: FluxRegion) -> None:
     app = FluxApp(region, "retry", "canary")
     app.commit(*with_fixed_source(*app.recipe("canary")))

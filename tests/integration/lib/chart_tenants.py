@@ -72,12 +72,17 @@ class App:
         airlock["spec"]["signatures"][0]["repositories"] = ["**"]
         self.api.apply(airlock)
 
-    def offer(self, version: str, files: Files | None = None, db_tag: str = "", db_spec: Object | None = None, app_version: str = "") -> None:
+    def offer(self, version: str, files: Files | None = None, db_tag: str = "", db_spec: Object | None = None, app_version: str = "",
+              chart_name: str = "") -> None:
         """Publishes a version of the layered chart, and creates its Release. The first one also sets up the channel."""
+        if chart_name:
+            files = (files or {}) | {"Chart.yaml": json.dumps({"apiVersion": "v2", "name": chart_name, "version": "0.0.0"})}
+            self.channel["chart"]["repository"] = f"charts/{chart_name}"
+            self.configure()
         archive = package(layered_chart(self.name, db_tag or f"db-{version}", files, db_spec=db_spec), version, app_version)
         self.image("web", app_version or version)
         self.image("db", db_tag or f"db-{version}")
-        self.region.push_chart(archive, self.name)
+        self.region.push_chart(archive, chart_name or self.name)
         if not self.channel:
             (self.channel,) = json.loads(self.release("channel", archive, "-o", "json").stdout)
             self.configure()

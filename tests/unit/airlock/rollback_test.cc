@@ -288,6 +288,52 @@ TEST_F(OneWave, NewDataHoldsItsOwnNamespaceUntilItIsKept) {
   EXPECT_EQ(plan.give.at({"a", "db"}), "1.0.0");
 }
 
+TEST_F(OneWave, FluxGetsNoRenamedChartInEitherDirectionWhileItWouldUninstall) {
+  waves[0].soak = 1h;
+  releases[0].chart_name = "old";
+  releases[1].chart_name = "new";
+  Add("a", "web").installation.uninstall_risk = {.helm_release = "a/shop", .chart_names = {"new"}};
+  Follower& behind = Add("b", "web");
+  behind.runs = behind.given = "1.0.0";
+  behind.installation.uninstall_risk = {.helm_release = "b/shop", .chart_names = {"old"}};
+  EXPECT_THAT(Plan().message, HasSubstr("b/web (WouldDeleteData); HelmRelease b/shop would uninstall its chart"));
+  EXPECT_EQ(plan.give.at({"b", "web"}), "1.0.0");
+  releases[1].aborted = true;
+  EXPECT_THAT(Plan().rollback_problem.message, HasSubstr("to install old: set upgrade.chartNameChangeStrategy"));
+  EXPECT_EQ(plan.give.at({"a", "web"}), "2.0.0");
+  followers.front().installation.uninstall_risk = {};
+  Plan();
+  EXPECT_EQ(plan.give.at({"a", "web"}), "1.0.0");
+}
+
+TEST_F(OneWave, AFailedInstallOfTheEarlierChartIsReportedAlthoughNoWorkloadChanged) {
+  Follower& web = Add("a", "web");
+  web.runs = "1.0.0";
+  web.installation = {.phase = Installation::Phase::kPending, .failure = InstallFailure{.release = "2.0.0"}};
+  ASSERT_EQ(Plan().state, State::kRollingBack);
+  web.given = "1.0.0";
+  web.installation = {};
+  EXPECT_EQ(Plan(1s).rollback_problem.reason, "");
+  web.installation = {.phase = Installation::Phase::kPending, .failure = InstallFailure{.release = "1.0.0"}};
+  EXPECT_THAT(Plan(1s).rollback_problem.message, HasSubstr("is ready after the rollback, but Helm failed"));
+  web.installation = {};
+  EXPECT_EQ(Plan(1s).rollback_problem.reason, "");
+}
+
+TEST_F(OneWave, ARollbackWaitsWhileFluxStillRetriesTheRelease) {
+  Follower& web = Add("a", "web");
+  web.runs = "1.0.0";
+  web.image_source = ImageSource::kOwner;
+  web.installation = {
+      .phase = Installation::Phase::kPending, .failure = InstallFailure{.release = "2.0.0"}, .attempted = "2.0.0"};
+  Plan();
+  web.given = "1.0.0";
+  web.installation.failure.reset();
+  EXPECT_THAT(Plan(1s).message, HasSubstr("the rollback waits for Flux"));
+  web.installation = {.attempted = "1.0.0"};
+  EXPECT_EQ(Plan(1s).state, State::kRolledBack);
+}
+
 TEST_F(OneWave, AnUpgradeThatEndsAfterTheRollbackBeganIsHeldToo) {
   waves[0].soak = 1h;
   Follower& web = Add("a", "web");

@@ -5,14 +5,13 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <set>
 #include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "operator/keys/admin/backup_loss.h"
-#include "operator/keys/admin/token_backup.h"
+#include "operator/keys/admin/store_access.h"
 #include "operator/keys/ledger/ledger.h"
 #include "src/base/clock.h"
 #include "src/base/result.h"
@@ -35,21 +34,10 @@ struct AdminOptions {
 struct AdminDeps {
   kube::Api& api;
   Clock& clock;
+  StoreAccess& stores;
   // Appends to the ledger, or counts a repeat. An error while the ledger is not open.
   std::function<Status(LedgerEntry)> record;
-  // Runs the function while no key is being created, also if the HSM is not open.
-  std::function<void(const std::function<void()>&)> while_unchanged;
-  std::function<std::vector<StoreContent>()> stores;  // with tenants' keys; see KeyStores::Contents
-  std::function<void(bool)> freeze;                   // see KeyStores::Freeze
-  std::function<ExpectedKeys()> expected_keys;        // must not wait for the HSM
-  // Opens a copy of one token with the service's PINs, and returns the labels of the tenants' key versions that work.
-  // One call at a time. Errors: kInvalid if the backup is at fault.
-  std::function<Result<std::set<std::string>>(const TokenBackup&)> open_backup;
-  // Has that token's ledger key endorse the current one; with `mutual`, also the reverse. One call at a time.
-  std::function<Status(const TokenBackup&, bool mutual)> endorse;
-  std::function<Result<std::vector<TokenBackup>>()> export_wrapped = [] { return std::vector<TokenBackup>(); };
-  // Creates these tenants' keys of a wrapped store's backup. One call at a time.
-  std::function<Status(const TokenBackup&, const std::set<std::string>& labels)> import_wrapped;
+  std::function<ExpectedKeys()> expected_keys;                                      // must not wait for the HSM
   std::function<std::optional<WallTime>(const std::string& ns)> namespace_created;  // nothing: no such namespace
   std::function<std::vector<int>()> replicas;                                       // ordinals; may be empty
   std::function<void()> restart;  // asks the service to stop and start again; returns at once

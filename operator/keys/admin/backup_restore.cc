@@ -66,7 +66,7 @@ Result<bool> BackupService::ShouldReplace(const StoreContent& current, const Ope
 
 Result<BackupReport> BackupService::Merge(std::string_view bytes, const TokenBackup& backup, const OpenedBackup& opened,
                                           bool force, const Progress& progress) {
-  const auto stores = WithProgress(progress, deps_.stores);
+  const auto stores = ReadStores(progress);
   const auto replaces = ShouldReplace(stores.front(), opened.tokens.front(), force);
   if (!replaces) return Fail(replaces.error());
   std::set<std::string> present = LabelsOfStores(stores);
@@ -83,7 +83,8 @@ Result<BackupReport> BackupService::Merge(std::string_view bytes, const TokenBac
                            ParseJson(backup.endorsements, {.max_bytes = 64 * 1024, .max_depth = 6}).value_or(Json()));
   if (!done) return Fail(std::move(done).error());
   // The current store may be the reason for this restore, so its failure must not stop it.
-  if (const Status endorsed = WithProgress(progress, [&] { return deps_.endorse(backup, *replaces); }); !endorsed)
+  if (const Status endorsed = WithProgress(progress, [&] { return deps_.stores.Endorse(backup, *replaces); });
+      !endorsed)
     log::Warn("the backup's ledger key cannot endorse the current one", {{"error", endorsed.error()}});
 
   for (const OpenedToken& one : opened.tokens) {
@@ -91,7 +92,7 @@ Result<BackupReport> BackupService::Merge(std::string_view bytes, const TokenBac
     present.insert(one.labels.begin(), one.labels.end());
     report.added += added.size();
     if (one.token->wrapped()) {
-      done = WithProgress(progress, [&] { return deps_.import_wrapped(*one.token, added); });
+      done = WithProgress(progress, [&] { return deps_.stores.ImportWrapped(*one.token, added); });
       if (!done) return Fail(std::move(done).error());
       continue;
     }
@@ -121,10 +122,10 @@ Result<std::optional<BackupReport>> BackupService::Restore(const BackupPiece& pi
   const auto backup = Decode(**bytes);
   const auto opened = backup ? Open(*backup, progress) : Fail(backup.error());
   if (!opened) return Fail(opened.error());
-  deps_.freeze(true);  // until the restart: a new key would be lost with a token that is replaced
+  deps_.stores.Freeze(true);  // until the restart: a new key would be lost with a token that is replaced
   auto report = Merge(**bytes, *backup, *opened, force, progress);
   if (!report) {
-    deps_.freeze(false);
+    deps_.stores.Freeze(false);
     return Fail(std::move(report).error());
   }
   restored_ = true;
@@ -153,7 +154,7 @@ Result<BackupReport> BackupService::Undo(bool force, const Progress& progress) {
   const auto backup = bytes ? Decode(*bytes) : Fail(bytes.error());
   const auto opened = backup ? Open(*backup, progress) : Fail(backup.error());
   if (!opened) return Fail(opened.error());
-  const auto stores = WithProgress(progress, deps_.stores);
+  const auto stores = ReadStores(progress);
   BackupReport report =
       Examine(*bytes, *backup, *opened, LabelsOfStores(std::span(stores).subspan(1)), ExpectedWith(*backup));
   if (!force && !report.missing.empty()) return NeedsForce(report.missing);
@@ -172,7 +173,7 @@ Status BackupService::RemoveStore(const std::string& name, bool force, const Pro
 }
 
 Status BackupService::RemoveStores(const std::vector<std::string>& names, bool force, const Progress& progress) {
-  auto stores = WithProgress(progress, deps_.stores);
+  auto stores = ReadStores(progress);
   const ExpectedKeys expected = deps_.expected_keys();
   std::vector<std::string> folders;
   for (const std::string& name : names) {

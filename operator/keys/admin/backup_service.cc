@@ -46,6 +46,10 @@ std::string NameSome(const std::vector<std::string>& keys) {
   return Printable(fmt::format("{}", fmt::join(keys, "; ")), 600);
 }
 
+std::vector<StoreContent> BackupService::ReadStores(const Progress& progress) const {
+  return WithProgress(progress, [this] { return deps_.stores.Contents(); });
+}
+
 Result<TokenBackup> BackupService::ReadTokens(const std::vector<StoreContent>& stores, const Progress& progress) const {
   std::vector<Result<TokenBackup>> tokens;
   if (options_.embedded_hsm) {
@@ -57,7 +61,7 @@ Result<TokenBackup> BackupService::ReadTokens(const std::vector<StoreContent>& s
     }
     tokens.push_back(ReadStableToken(options_.token_folder + "/" + folders->front(), options_.token_label, progress));
   }
-  auto wrapped = WithProgress(progress, deps_.export_wrapped);
+  auto wrapped = WithProgress(progress, [this] { return deps_.stores.ExportWrapped(); });
   if (!wrapped) return Fail(std::move(wrapped).error());
   std::ranges::move(*wrapped, std::back_inserter(tokens));
   for (const StoreContent& store : stores) {
@@ -81,7 +85,7 @@ Result<BackupService::OpenedBackup> BackupService::Open(const TokenBackup& backu
   OpenedBackup opened;
   for (std::size_t i = 0; i <= backup.former.size(); ++i) {
     const TokenBackup& token = i == 0 ? backup : backup.former[i - 1];
-    auto labels = WithProgress(progress, [&] { return deps_.open_backup(token); });
+    auto labels = WithProgress(progress, [&] { return deps_.stores.Open(token); });
     if (!labels && i == 0) return Fail(std::move(labels).error());
     if (!labels) {
       opened.problems.push_back("the keys of a former store: " + labels.error().message);
@@ -107,8 +111,8 @@ Result<std::string> BackupService::Take(bool force, const Progress& progress) {
   const std::scoped_lock lock(mutex_);
   Result<TokenBackup> backup = Fail(Error::Transient("a key is being created: try again"));
   ExpectedKeys expected;
-  const auto stores = WithProgress(progress, deps_.stores);
-  deps_.while_unchanged([&] {
+  const auto stores = ReadStores(progress);
+  deps_.stores.WhileUnchanged([&] {
     expected = deps_.expected_keys();  // first, since other replicas may create wrapped keys meanwhile
     backup = ReadTokens(stores, progress);
   });
@@ -205,12 +209,11 @@ Result<std::optional<BackupReport>> BackupService::Verify(const BackupPiece& pie
   if (!opened) return Fail(opened.error());
   if (Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, opened->labels); !noted)
     return Fail(std::move(noted).error());
-  return Examine(**bytes, *backup, *opened, LabelsInVendorHsms(WithProgress(progress, deps_.stores)),
-                 ExpectedWith(*backup));
+  return Examine(**bytes, *backup, *opened, LabelsInVendorHsms(ReadStores(progress)), ExpectedWith(*backup));
 }
 
 Json BackupService::DescribeStores(const Progress& progress) const {
-  const auto stores = WithProgress(progress, deps_.stores);
+  const auto stores = ReadStores(progress);
   const ExpectedKeys expected = deps_.expected_keys();
   Json list = Json::array(), unused = Json::array();
   for (const StoreContent& store : stores) {

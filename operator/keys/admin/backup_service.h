@@ -90,6 +90,7 @@ class BackupService {
     std::vector<std::string> problems;  // why a former store's token is not among them
   };
 
+  std::vector<StoreContent> ReadStores(const Progress& progress) const;
   Result<TokenBackup> ReadTokens(const std::vector<StoreContent>& stores, const Progress& progress) const;
   Result<OpenedBackup> Open(const TokenBackup& backup, const Progress& progress) const;
   Result<std::optional<std::string>> Receive(const BackupPiece& piece);

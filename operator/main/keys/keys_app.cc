@@ -186,6 +186,7 @@ class KeysApp {
     };
     keys::AdminDeps deps{.api = api_,
                          .clock = clock_,
+                         .stores = stores_,
                          .record = [this](keys::LedgerEntry entry) { return service_.AppendOrCount(std::move(entry)); },
                          .expected_keys = [this] { return inventory_.Expected(); },
                          .namespace_created = namespace_created,
@@ -196,7 +197,6 @@ class KeysApp {
                                return known.empty() ? ListReplicas(hsm_, region_).value_or(known) : known;
                              },
                          .restart = [this] { serving_.request_stop(); }};
-    stores_.Provide(deps);
     return {std::move(deps),
             {.region = region_,
              .audience = options_.audience,

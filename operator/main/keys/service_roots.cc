@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <filesystem>
-#include "operator/keys/admin/folder_entries.h"
 #include "operator/keys/model/key_label.h"
 #include "operator/main/keys/service_stores.h"
 #include "src/base/printable.h"
@@ -11,35 +10,28 @@
 namespace rempart {
 
 std::vector<ServiceStores::WrappedPtr> ServiceStores::MakeWrappedStores(kube::Api& api) const {
-  std::vector<std::string> uris = options_.former_roots;
-  if (!options_.root.empty()) uris.insert(uris.begin(), options_.root);
   std::vector<WrappedPtr> stores;
-  const std::string copies = options_.state_dir + "/wrapped/";
-  std::vector<std::string> unused = keys::FolderEntries(copies).value_or(std::vector<std::string>());
+  const std::string copies = options_.state_dir + kWrappedCopiesFolder;
   const std::string& region = options_.rules.region;
-  for (const std::string& uri : uris) {
-    const keys::Root root =
-        MakeRoot(uri, options_.state_dir, options_.hsm.pin_retry).value();  // the flag has checked it
-    if (std::ranges::any_of(stores, [&](const WrappedPtr& one) { return one->root().id == root.id; })) continue;
-    const std::string folder = DigestOf(region + root.id);
-    std::erase(unused, folder);
+  for (const keys::StorePlan::Root& planned : plan_.roots) {
     // In a new cluster, a former root has no objects until a backup is restored, so it creates its wrapping key too.
     stores.push_back(std::make_shared<keys::WrappedStore>(
-        root, keys::WithVolumeCopies(keys::ClusterObjects(api, region, root.id), copies + folder),
+        *std::ranges::find(root_keys_, planned.id, &keys::Root::id),
+        keys::WithVolumeCopies(keys::ClusterObjects(api, region, planned.id), copies + planned.copies),
         keys::WrappedOptions{region, options_.root_grace, true}, clock_));
   }
   // No destruction would reach the copies of another root. The cluster still has its objects.
   std::error_code ignored;
-  for (const std::string& folder : unused) std::filesystem::remove_all(copies + folder, ignored);
+  for (const std::string& folder : plan_.unlisted_copies) std::filesystem::remove_all(copies + folder, ignored);
   return stores;
 }
 
 void ServiceStores::AddFormerRoots() {
-  int number = 0;
-  for (const WrappedPtr& store : roots_) {
+  for (std::size_t i = 0; i < roots_.size(); ++i) {
+    const WrappedPtr& store = roots_[i];
     if (store == wrapped_) continue;
     if (wrapped_) uncopied_.push_back(store);
-    all_.Add({.name = fmt::format("root-{}", ++number), .open = [store]() -> Result<keys::TokenPtr> {
+    all_.Add({.name = plan_.roots[i].name, .open = [store]() -> Result<keys::TokenPtr> {
                 if (const Status open = store->Probe(); !open) return Fail(open.error());
                 return store;
               }});
@@ -94,7 +86,7 @@ Result<ServiceStores::WrappedPtr> ServiceStores::OpenWrappedBackup(const keys::T
   return copy;
 }
 
-Result<std::vector<keys::TokenBackup>> ServiceStores::ExportWrapped() const {
+Result<std::vector<keys::TokenBackup>> ServiceStores::ExportWrapped() {
   std::vector<keys::TokenBackup> tokens;
   for (const WrappedPtr& store : roots_) {
     if (wrapped_ && store != wrapped_) continue;  // its keys are copied

@@ -19,8 +19,7 @@ namespace {
 
 constexpr char kBackupCopyFolder[] = "/.backup-check", kRefusedPinFile[] = "/refused-pin";
 
-// Says that SoftHSM's token is in use. One that an earlier version left behind at a move may not open, and would make
-// the other replicas unready after a mere upgrade.
+// See VolumeContent::softhsm_in_use.
 constexpr char kSoftHsmInUseFile[] = "/softhsm-in-use";
 
 void RemoveIfPresent(const std::string& path) {
@@ -51,12 +50,45 @@ Status AddLabels(pkcs11::Token& token, const std::string& prefix, std::set<std::
   return {};
 }
 
+std::vector<keys::Root> MakeRoots(const KeysOptions& options) {
+  std::vector<keys::Root> roots;
+  const auto add = [&](const std::string& uri) {
+    roots.push_back(MakeRoot(uri, options.state_dir, options.hsm.pin_retry).value());  // the flag has checked it
+  };
+  if (!options.root.empty()) add(options.root);
+  std::ranges::for_each(options.former_roots, add);
+  return roots;
+}
+
+keys::StoreFlags ReadStoreFlags(const KeysOptions& options, const std::vector<keys::Root>& roots) {
+  const auto is_softhsm = [](const std::string& uri) {
+    return IsSoftHsm(ParseTokenUri(uri).value_or(TokenAddress()).options.module);
+  };
+  keys::StoreFlags flags{.region = options.rules.region,
+                         .module_is_softhsm = IsSoftHsm(options.hsm.module),
+                         .root = options.root.empty() ? "" : roots.front().id,
+                         .names_softhsm = is_softhsm(options.root) ||
+                                          std::ranges::any_of(options.former.uris, is_softhsm) ||
+                                          std::ranges::any_of(options.former_roots, is_softhsm)};
+  for (const keys::Root& root : roots) flags.former_roots.push_back(root.id);
+  return flags;
+}
+
+keys::VolumeContent ReadVolume(const std::string& state_dir) {
+  std::error_code ignored;
+  return {.copies = keys::FolderEntries(state_dir + kWrappedCopiesFolder).value_or(std::vector<std::string>()),
+          .softhsm_has_keys = std::getenv("SOFTHSM2_CONF") != nullptr && !pkcs11::TokenFiles().WithKeys().empty(),
+          .softhsm_in_use = std::filesystem::exists(state_dir + kSoftHsmInUseFile, ignored)};
+}
+
 }  // namespace
 
 ServiceStores::ServiceStores(const KeysOptions& options, kube::Api& api, Clock& clock)
     : options_(options),
       clock_(clock),
       replica_(options.replica.value_or(0)),
+      root_keys_(MakeRoots(options)),
+      plan_(keys::PlanStores(ReadStoreFlags(options, root_keys_), ReadVolume(options.state_dir))),
       pin_changed_(embedded() && AdoptPin(options.hsm, options.pin_file, options.former.pin_files)),
       hsm_(options.hsm, options.pin_file, options.state_dir + kRefusedPinFile, pkcs11::OpenToken, clock),
       roots_(MakeWrappedStores(api)),
@@ -95,29 +127,22 @@ void ServiceStores::AddVolumeStore(const std::string& name, const std::string& f
 
 // The token stays where it is, so that `helm rollback` finds it.
 Status ServiceStores::FindFormerSoftHsm() {
-  std::vector<std::string> uris = options_.former.uris;
-  std::ranges::copy(options_.former_roots, std::back_inserter(uris));
-  uris.push_back(options_.root);
-  const bool named = std::ranges::any_of(uris, [](const std::string& uri) {
-    return IsSoftHsm(ParseTokenUri(uri).value_or(TokenAddress()).options.module);
-  });
+  using FormerSoftHsm = keys::StorePlan::FormerSoftHsm;
   const std::string note = options_.state_dir + kSoftHsmInUseFile;
   std::error_code ignored;
-  const bool noted = std::filesystem::exists(note, ignored);
-  if (embedded() && !noted) (void)WriteFile(note, "");  // a full volume must not keep the token closed
-  if (embedded() || named || std::getenv("SOFTHSM2_CONF") == nullptr) return {};
-  const std::string folder = pkcs11::TokenFiles().WithKeys();
-  if (folder.empty()) return {};
+  // A full volume must not keep the token closed.
+  if (embedded() && !std::filesystem::exists(note, ignored)) (void)WriteFile(note, "");
+  if (plan_.softhsm == FormerSoftHsm::kNo) return {};
   // The module may be a proxy in front of this very token.
   if (Status open = current().Probe(); !open) return open;
   if (current().Limits().own_files) return {};
-  if (!noted) {
+  if (plan_.softhsm == FormerSoftHsm::kUnlessMovedEarlier) {
     const auto moved_earlier = current().Has(keys::LedgerKeyLabel(options_.rules.region, replica_));
     if (!moved_earlier) return Fail(moved_earlier.error());
     if (*moved_earlier) return {};
     if (Status written = WriteFile(note, ""); !written) return written;
   }
-  AddVolumeStore("softhsm", folder);
+  AddVolumeStore("softhsm", pkcs11::TokenFiles().WithKeys());
   return {};
 }
 
@@ -183,36 +208,31 @@ Status ServiceStores::WithCopyOf(const keys::TokenBackup& backup, const std::fun
   return done;
 }
 
-void ServiceStores::Provide(keys::AdminDeps& deps) {
-  const std::string prefix = keys::LabelPrefix(options_.rules.region);
-  deps.while_unchanged = [this](const std::function<void()>& read) { hsm_.WhileUnchanged(read); };
-  deps.stores = [this, prefix] { return all_.Contents(prefix); };
-  deps.export_wrapped = [this] { return ExportWrapped(); };
-  deps.import_wrapped = [this](const keys::TokenBackup& backup, const std::set<std::string>& labels) {
-    return ImportWrapped(backup, labels);
-  };
-  deps.freeze = [this](bool frozen) { all_.Freeze(frozen); };
-  deps.open_backup = [this, prefix](const keys::TokenBackup& backup) -> Result<std::set<std::string>> {
+std::vector<keys::StoreContent> ServiceStores::Contents() {
+  return all_.Contents(keys::LabelPrefix(options_.rules.region));
+}
+
+Result<std::set<std::string>> ServiceStores::Open(const keys::TokenBackup& backup) {
+  std::set<std::string> labels;
+  const Status tried = WithCopyOf(backup, [&](pkcs11::Token& token) {
+    Status listed = AddLabels(token, keys::LabelPrefix(options_.rules.region), labels);
+    std::erase_if(labels, [&](const std::string& label) { return !KeyWorks(token, label); });
+    return listed;
+  });
+  if (!tried) return Fail(tried.error());
+  return labels;
+}
+
+Status ServiceStores::Endorse(const keys::TokenBackup& backup, bool mutual) {
+  return WithCopyOf(backup, [&](pkcs11::Token& token) {
     std::set<std::string> labels;
-    const Status tried = WithCopyOf(backup, [&](pkcs11::Token& token) {
-      Status listed = AddLabels(token, prefix, labels);
-      std::erase_if(labels, [&](const std::string& label) { return !KeyWorks(token, label); });
-      return listed;
-    });
-    if (!tried) return Fail(tried.error());
-    return labels;
-  };
-  deps.endorse = [this](const keys::TokenBackup& backup, bool mutual) {
-    return WithCopyOf(backup, [&](pkcs11::Token& token) {
-      std::set<std::string> labels;
-      Status done = AddLabels(token, keys::LedgerKeyLabel(options_.rules.region), labels);
-      for (const std::string& label : labels) {
-        if (done) done = EndorseLedgerKeyOf(current(), token, label, options_.state_dir);
-        if (done && mutual) done = EndorseLedgerKeyOf(token, current(), label, options_.state_dir);
-      }
-      return done;
-    });
-  };
+    Status done = AddLabels(token, keys::LedgerKeyLabel(options_.rules.region), labels);
+    for (const std::string& label : labels) {
+      if (done) done = EndorseLedgerKeyOf(current(), token, label, options_.state_dir);
+      if (done && mutual) done = EndorseLedgerKeyOf(token, current(), label, options_.state_dir);
+    }
+    return done;
+  });
 }
 
 }  // namespace rempart

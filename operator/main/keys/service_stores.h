@@ -4,24 +4,28 @@
 #include <functional>
 #include <mutex>
 #include <string>
-#include "operator/keys/admin/admin_api.h"
+#include "operator/keys/admin/store_access.h"
 #include "operator/keys/hsm/hsm.h"
 #include "operator/keys/hsm/key_stores.h"
+#include "operator/keys/model/expected_keys.h"
+#include "operator/keys/stores/store_plan.h"
 #include "operator/keys/wrapped/wrapped_store.h"
 #include "operator/main/keys/keys_options.h"
 
 namespace rempart {
 
+inline constexpr const char* kWrappedCopiesFolder = "/wrapped/";  // in the state folder
+
 // Owned by the application; `options`, `api` and `clock` outlive it. Keep and CheckToken are for the thread that
 // maintains the service. All else is thread-safe.
-class ServiceStores {
+class ServiceStores final : public keys::StoreAccess {
  public:
   // Changes SoftHSM's PIN if that is due.
   ServiceStores(const KeysOptions& options, kube::Api& api, Clock& clock);
 
   pkcs11::Token& current() { return wrapped_ ? static_cast<pkcs11::Token&>(*wrapped_) : hsm_; }
   keys::KeyStores& all() { return all_; }
-  bool embedded() const { return options_.root.empty() && IsSoftHsm(options_.hsm.module); }
+  bool embedded() const { return plan_.current == keys::StoreKind::kSoftHsm; }
   std::string RootCountries() const;  // see Heartbeat
   bool pin_changed() const { return pin_changed_; }
 
@@ -32,8 +36,13 @@ class ServiceStores {
   Status CheckToken(const std::function<Result<std::vector<keys::NeededVersions>>()>& needed);
   Status MayServe() const;
 
-  // Sets the members that concern the stores.
-  void Provide(keys::AdminDeps& deps);
+  void WhileUnchanged(const std::function<void()>& read) override { hsm_.WhileUnchanged(read); }
+  std::vector<keys::StoreContent> Contents() override;
+  void Freeze(bool frozen) override { all_.Freeze(frozen); }
+  Result<std::set<std::string>> Open(const keys::TokenBackup& backup) override;
+  Status Endorse(const keys::TokenBackup& backup, bool mutual) override;
+  Result<std::vector<keys::TokenBackup>> ExportWrapped() override;
+  Status ImportWrapped(const keys::TokenBackup& backup, std::set<std::string> labels) override;
 
  private:
   TokenAddress SoftHsmAt(const std::string& folder) const;
@@ -47,8 +56,6 @@ class ServiceStores {
   Status CopyFormerRoots();
   Result<WrappedPtr> StoreWithRoot(const std::string& id) const;
   Result<WrappedPtr> OpenWrappedBackup(const keys::TokenBackup& backup) const;
-  Result<std::vector<keys::TokenBackup>> ExportWrapped() const;
-  Status ImportWrapped(const keys::TokenBackup& backup, std::set<std::string> labels);
 
   // Opens a copy of the backup's token, which is in the state folder meanwhile. One thread at a time.
   Status WithCopyOf(const keys::TokenBackup& backup, const std::function<Status(pkcs11::Token&)>& use);
@@ -56,6 +63,8 @@ class ServiceStores {
   const KeysOptions& options_;
   Clock& clock_;
   const int replica_;
+  const std::vector<keys::Root> root_keys_;  // in the order of the flags
+  const keys::StorePlan plan_;
   const bool pin_changed_;
   keys::Hsm hsm_;
   const std::vector<WrappedPtr> roots_;  // the current one first

@@ -87,31 +87,34 @@ inline std::string Record(std::uint64_t number, WallTime time, const std::string
   return line;
 }
 
-struct Replica {
+struct Replica final : StoreAccess {
   Replica(kube::Api& reviews, Clock& clock, int ordinal = 0, bool embedded = true) {
     std::filesystem::create_directories(state);
     std::filesystem::create_directories(tokens);
-    AdminDeps deps{reviews, clock};
+    AdminDeps deps{reviews, clock, *this};
     deps.record = [this](LedgerEntry entry) -> Status {
       if (ledger_fails) return Fail(Error::Transient("the disk is full"));
       records.push_back(std::move(entry));
       return {};
     };
-    deps.while_unchanged = [this](const std::function<void()>& work) {
-      if (before_reading) before_reading();
-      work();
-    };
-    deps.stores = [this] { return stores; };
-    deps.freeze = [this](bool wanted) { frozen = wanted; };
-    deps.endorse = [](const TokenBackup&, bool) { return Status(); };
     deps.expected_keys = [this] { return expected; };
-    deps.open_backup = [this](const TokenBackup&) { return opened; };
     deps.namespace_created = [this](const std::string&) { return namespace_created; };
     deps.replicas = [this] { return replicas; };
     deps.restart = [this] { ++restarts; };
     api = std::make_unique<AdminApi>(
         std::move(deps), AdminOptions{"france", "rempart-keys", state, "rempart", tokens, embedded, ordinal});
   }
+
+  void WhileUnchanged(const std::function<void()>& read) override {
+    if (before_reading) before_reading();
+    read();
+  }
+  std::vector<StoreContent> Contents() override { return stores; }
+  void Freeze(bool wanted) override { frozen = wanted; }
+  Result<std::set<std::string>> Open(const TokenBackup& /*backup*/) override { return opened; }
+  Status Endorse(const TokenBackup& /*backup*/, bool /*mutual*/) override { return {}; }
+  Result<std::vector<TokenBackup>> ExportWrapped() override { return {}; }
+  Status ImportWrapped(const TokenBackup& /*backup*/, std::set<std::string> /*labels*/) override { return {}; }
 
   void WriteToken(const std::string& folder, const TokenContent& files) const {
     for (const auto& [name, content] : files) dir.Write("tokens/" + folder + "/" + name, content);

@@ -25,6 +25,12 @@ std::string VariablePart(std::string_view name) {
   return part + "_";
 }
 
+std::string VariablePrefix(const api::Release& release, const std::string& ns) {
+  const std::string prefix =
+      (ns.empty() ? "" : VariablePart(ns)) + VariablePart(release.airlock) + VariablePart(release.channel);
+  return prefix.front() <= '9' ? "_" + prefix : prefix;
+}
+
 std::string ChannelKey(const api::Release& release) {
   return release.airlock.substr(0, kMaxAirlockInKey) + "." + release.channel;
 }
@@ -52,9 +58,7 @@ std::string ChartValuesJson(const api::Release& release, const api::Airlock& air
 
 kube::Labels ImageVariables(const api::Release& release, const api::Airlock& airlock, const std::string& ns) {
   const std::string& registry = airlock.registry;
-  std::string prefix =
-      (ns.empty() ? "" : VariablePart(ns)) + VariablePart(release.airlock) + VariablePart(release.channel);
-  if (prefix.front() <= '9') prefix.insert(0, "_");
+  const std::string prefix = VariablePrefix(release, ns);
   kube::Labels data = {{prefix + "version", release.version}, {prefix + "reconcile", "enabled"}};
   for (const api::ReleaseImage& image : release.Artifacts()) {
     const std::string key = prefix + VariablePart(image.name), scheme = image.is_chart() ? "oci://" : "";
@@ -131,6 +135,7 @@ void DueImages::Describe(const api::Airlock& airlock, const ChannelPlan& plan, B
     if (!contents.contains(one.release)) continue;
     one.state = has_failed(state) ? "Failed" : state == State::kRolledOut ? "RolledOut" : "RollingOut";
     one.failed_version = failed_version;
+    one.remediates = one.release == plan.rolls_back_on_failure;
     one.contents = contents[one.release];
   }
   // A namespace can also fail alone, within the failure budget.
@@ -243,6 +248,9 @@ Status DueImages::Apply(const Target& target, const Due& due, kube::ReconcileCon
   if (!is_variables && release->chart)
     data.insert(
         {{ChannelKey(*release) + ".state", due.state}, {ChannelKey(*release) + ".failed-version", due.failed_version}});
+  if (const std::string key = VariablePrefix(*release, target.about) + "remediate";
+      is_variables && release->chart && key.size() <= kMaxConfigMapKey)
+    data[key] = due.remediates ? "true" : "false";
   if (stored && std::ranges::includes(stored->data, data)) return {};
   // With this label, Flux upgrades at once instead of at its next interval.
   const Json labels = {{"reconcile.fluxcd.io/watch", "Enabled"}};

@@ -43,6 +43,7 @@ class DueImages {
     // For `release deploy`, whose user may not read Releases.
     std::string state{}, failed_version{};
     std::size_t contents = 0;  // changes with what else is written of the release
+    bool remediates = false;   // Flux may roll back by itself if its upgrade fails
     bool operator==(const Due&) const = default;
   };
   using ByNamespace = std::map<std::string, Due>;

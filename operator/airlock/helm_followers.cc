@@ -92,8 +92,10 @@ void Followers::AddInstallation(const api::Airlock& airlock, const HelmInstallat
                                  is_upgrading && tracked.was_ready},
                                 now);
     tracked.progressed = std::max(tracked.progressed, follower.progressed);
-    follower.installation.left_over =
-        is_installed && child->helm->is_kept && !follower.runs.empty() && follower.runs != follower.given;
+    // Helm leaves what it was told to keep, and what a failed revision has added.
+    const auto other =
+        is_installed && follower.runs != follower.given ? memory_.stores.releases.Get({"", follower.runs}) : nullptr;
+    follower.installation.left_over = other && (child->helm->is_kept || !IsProven(*other));
     return follower;
   };
   Follower anchor = observe(first, nullptr, true);

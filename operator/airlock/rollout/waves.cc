@@ -58,6 +58,7 @@ class Round {
     QueueOthers();
     if (proven_ != nullptr && current_ != nullptr) plan_.rollback_target = proven_->name();
     if (current_ != nullptr && (current_->Withdrawn() || IsFinal(current_->now.state))) current_ = nullptr;
+    if (current_ != nullptr && proven_ != nullptr && !current_->stops) plan_.rolls_back_on_failure = current_->name();
     if (proven_ != nullptr && current_ == nullptr) UpdateLeftOut(*proven_);
     for (PlannedRelease& one : releases_)
       if (one.now.state != one.release->before.state || !one.now.since) one.now.since = deadlines_.second();
@@ -308,15 +309,19 @@ class Round {
       return follower.WaitsForOwner() && !follower.installation.left_over && installs_it(follower) &&
              (blocks(follower) || keeps_pod(follower));
     });
+    const auto left_over = std::ranges::find_if(followers_, [&](const Follower& follower) {
+      return follower.installation.left_over && follower.runs == one.name();
+    });
     if (target != nullptr && one.release->has_chart && target->release->has_chart && waiter != followers_.end())
       one.now.message +=
           Say(language_, "; the rollback waits for Flux or `kubectl rempart release deploy` in namespace {}",
               " ; le retour arrière attend Flux ou `kubectl rempart release deploy` dans l'espace de noms {}",
               waiter->key.ns);
-    else if (keeper != followers_.end() && keeper->installation.left_over)
-      one.now.message += Say(language_, "; the rollback waits until you delete {}, which the chart no longer has",
-                             " ; le retour arrière attend la suppression de {}, que le chart ne contient plus",
-                             keeper->key.ToString());
+    else if (target != nullptr && left_over != followers_.end())
+      one.now.message +=
+          Say(language_, "; the rollback is not complete until you delete {}, which the chart no longer has",
+              " ; le retour arrière reste incomplet tant que vous ne supprimez pas {}, que le chart ne contient plus",
+              left_over->key.ToString());
     else if (!is_writing && keeper != followers_.end())
       one.now.message += Say(
           language_, "; the rollback waits for pod {}/{} of {} ({}): delete it if its controller does not replace it",

@@ -234,7 +234,8 @@ struct ChannelPlan {
   std::vector<MetricQuery> queries;
   std::map<kube::ObjectKey, std::string> retries;  // HelmReleases that Flux is to try again, each with the occasion
   std::string rollback_target;                     // the release to roll back to during a rollout; "" for none
-  std::optional<Duration> requeue_after;           // when time alone changes the plan
+  std::string rolls_back_on_failure;      // the release that is rolling out, unless a failure stops it; "" for none
+  std::optional<Duration> requeue_after;  // when time alone changes the plan
 };
 
 ChannelPlan PlanChannel(const std::vector<WaveRule>& waves, const std::vector<Candidate>& releases,

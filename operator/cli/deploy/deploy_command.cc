@@ -180,7 +180,7 @@ class Deployer {
   }
 
   // Helm refuses to go on while a revision is pending, and nothing ends that of a Helm that was killed.
-  Status ClearPendingRevision(InstalledRelease& installed) {
+  Status ClearPendingRevision(InstalledRelease& installed, const DueRelease& wanted) {
     if (installed.history.empty() || !installed.history.front().is_pending()) return {};
     const HelmRevision pending = installed.history.front();
     const auto& report = installed.report;
@@ -202,9 +202,12 @@ class Deployer {
       return Fail(Error::Invalid(what + ": another `release deploy` is at work on it. Try again when that has ended"));
     installed.history = *std::move(history);
     if (installed.history.empty() || !installed.history.front().is_pending()) return {};
+    if (installed.history.front().number != pending.number) return advise();
+    if (airlock::CompareVersions(wanted.failed_version, wanted.version) > 0 &&
+        FindRevisionToRepair(storage_, installed, wanted).value_or(0) != 0)
+      return {};
     // Helm upgrades from its last deployed revision, and adopts what this one has created.
-    if (installed.history.front().number != pending.number || !ns_.ForgetRevision(installed.name, pending.number))
-      return advise();
+    if (!ns_.ForgetRevision(installed.name, pending.number)) return advise();
     installed.history.erase(installed.history.begin());
     return {};
   }
@@ -259,18 +262,18 @@ class Deployer {
     auto history = name ? storage_.History(*name) : Fail(name.error());
     if (!history) return Unusable(history.error());
     InstalledRelease installed{*name, *std::move(history), FindReport(due, *name)};
-    if (auto cleared = ClearPendingRevision(installed); !cleared) return Unusable(cleared.error());
+    if (auto cleared = ClearPendingRevision(installed, due); !cleared) return Unusable(cleared.error());
     const auto values = ChooseValues(storage_, installed, due, arguments_.helm_flags);
-    const auto command = values ? UpgradeCommand(*name, due, *values) : Fail(values.error());
-    if (!command) return Unusable(command.error());
+    if (!values) return Unusable(values.error());
     context_.Show(fmt::format("installing {} as the Helm release {}/{}\n", due.version, ns_.name(), *name));
     if (values->restored_revision != 0)
       context_.Show(
           fmt::format("this is a rollback, so it has the values of revision {}. For others, add `-- --reset-values`\n",
                       values->restored_revision));
     AwaitAdmission(due);
-    if (!arguments_.dry_run) return Upgrade(installed, due, *command, *values);
-    const auto exit = helm_.run(*command);
+    if (!arguments_.dry_run) return Upgrade(installed, due, *values);
+    const auto command = UpgradeCommand(*name, due, *values);
+    const auto exit = command ? helm_.run(*command) : Fail(command.error());
     return !exit                                 ? Unusable(exit.error())
            : *exit == UserHelm::Exit::kSucceeded ? CommandResult()
                                                  : Refused("Helm failed");
@@ -285,6 +288,21 @@ class Deployer {
       }
     });
     return helm_.run(command);
+  }
+
+  // Updates the revision that the upgrade will create.
+  Status RepairFailedRevision(const InstalledRelease& installed, const DueRelease& due, api::HelmInstall& report) {
+    const auto revision = FindRevisionToRepair(storage_, installed, due);
+    if (!revision || *revision == 0) return revision ? Status() : Fail(revision.error());
+    context_.Show(fmt::format("removing what the failed revision {} has added\n", installed.history.front().number));
+    Words rollback = storage_.Command({"rollback", installed.name, std::to_string(*revision), "--no-hooks"});
+    if (HasFlag(arguments_.helm_flags, {"--force-conflicts"})) rollback.emplace_back("--force-conflicts");
+    if (RunWithHeartbeat(rollback, report) != UserHelm::Exit::kSucceeded)
+      context_.Show("warning: `helm rollback` failed, so objects or fields of the failed revision may stay\n");
+    const auto history = storage_.History(installed.name);
+    if (!history) return Fail(history.error());
+    if (!history->empty()) report.revision = history->front().number + 1;
+    return ns_.Report(installed.name, &report);
   }
 
   void WarnOfLeftovers(const std::string& name, int revision, const DueRelease& due, const TenantValues& values,
@@ -308,8 +326,7 @@ class Deployer {
                         claim, ns_.name()));
   }
 
-  CommandResult Upgrade(const InstalledRelease& installed, const DueRelease& due, const Words& command,
-                        const TenantValues& values) {
+  CommandResult Upgrade(const InstalledRelease& installed, const DueRelease& due, const TenantValues& values) {
     const std::string& name = installed.name;
     const api::HelmInstall* last = installed.report ? &*installed.report : nullptr;
     api::HelmInstall report{.name = name,
@@ -324,7 +341,10 @@ class Deployer {
     const bool was_deployed = last != nullptr && last->phase == DeployPhase::kDeployed && last->release == due.release;
     if (was_deployed) report.phase = DeployPhase::kDeployed;
     if (auto done = ns_.Report(name, &report); !done) return Unusable(done.error());
-    const auto exit = RunWithHeartbeat(command, report);
+    const Status repaired = RepairFailedRevision(installed, due, report);
+    // Its files last for one run of Helm.
+    const auto command = repaired ? UpgradeCommand(name, due, values) : Fail(repaired.error());
+    const auto exit = command ? RunWithHeartbeat(*command, report) : Fail(command.error());
     const bool succeeded = exit == UserHelm::Exit::kSucceeded;
     // A typo in a flag must not roll back the other tenants. Helm records a revision once it changes the cluster.
     const auto is_new_failure = [&](const HelmRevision& one) {

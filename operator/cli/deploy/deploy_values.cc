@@ -54,6 +54,18 @@ Result<int> FindRevisionToRestore(const HelmStorage& storage, const InstalledRel
 
 std::string RevisionDescription(const DueRelease& due) { return std::string(kDescriptionPrefix) + due.release; }
 
+Result<int> FindRevisionToRepair(const HelmStorage& storage, const InstalledRelease& installed, const DueRelease& due) {
+  const auto deployed = std::ranges::find(installed.history, "deployed", &HelmRevision::status);
+  const auto changed_nothing = [](const HelmRevision& one) {
+    return one.description.contains("pre-upgrade hooks failed");
+  };
+  if (deployed == installed.history.end() || std::all_of(installed.history.begin(), deployed, changed_nothing))
+    return 0;
+  const auto is_due = IsRevisionOf(storage, installed.name, *deployed, due);
+  if (!is_due) return Fail(is_due.error());
+  return *is_due ? deployed->number : 0;
+}
+
 Result<TenantValues> ChooseValues(const HelmStorage& storage, const InstalledRelease& installed, const DueRelease& due,
                                   const HelmWords& flags) {
   TenantValues chosen{.flags = flags, .has_own = GivesValues(flags)};

@@ -30,6 +30,10 @@ struct TenantValues {
 // What the revisions of a release are described with, in `helm history`.
 std::string RevisionDescription(const DueRelease& due);
 
+// `helm upgrade` compares with the last deployed revision, so it leaves in the cluster what a failed one has added.
+// `helm rollback` removes that. Returns the revision to roll back to first, if that has the due release; else 0.
+Result<int> FindRevisionToRepair(const HelmStorage& storage, const InstalledRelease& installed, const DueRelease& due);
+
 // Errors: kInvalid if the flags would drop the tenant's values by mistake; Helm's.
 Result<TenantValues> ChooseValues(const HelmStorage& storage, const InstalledRelease& installed, const DueRelease& due,
                                   const HelmWords& flags);

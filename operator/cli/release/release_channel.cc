@@ -79,6 +79,12 @@ CommandResult ProposeChannel(const ReleaseArguments& arguments, const ReleaseDep
     result.error +=
         fmt::format("{}  {}\n", Printable(one.image.name, kMaxChannelText), Printable(one.upstream, kMaxChannelText));
   for (const std::string& one : mapping->warnings) result.error += "warning: " + Printable(one, kMaxChannelText) + "\n";
+  // A merge patch takes a null for a deletion.
+  Json patched = Json::object();
+  patched.merge_patch(mapping->values);
+  if (!mapping->values.empty() && patched != Json(mapping->values))
+    result.error +=
+        "warning: a value is null. Apply the Airlock with `kubectl apply --server-side`, or kubectl drops it\n";
   for (const auto& [image, one] : mapping->unmapped) {
     result.error += "error: no value was found that sets " +
                     Printable(fmt::format("{} in {}", image, fmt::join(one.objects, ", ")), kMaxChannelText) + "\n";

@@ -115,6 +115,22 @@ def test_rollback_that_helm_cannot_install_says_how_to_go_on(region: Region) -> 
     app.api.wait_for("Release", "stuck-1.1.0", lambda one: condition(one, "RollbackHealthy").get("status") != "False")
 
 
+@pytest.mark.parametrize("major", [3, 4])
+def test_rollback_removes_what_a_failed_upgrade_added(region: Region, major: int) -> None:
+    app = App(region, f"added{major}", "canary", helm=helm3() if major == 3 else newest_helm())
+    app.roll_out("1.0.0", "canary")
+    web = workload("Deployment", "web", chart_pod(WEB_IMAGE, {"env": [{"name": "SCHEMA", "value": "2"}]}), labels=LABELS)
+    hook = {path: text.replace("pre-upgrade", "post-upgrade").replace('"backoffLimit"', '"activeDeadlineSeconds": 1, "backoffLimit"')
+            for path, text in migration(NO_NODE).items()}
+    app.offer("1.1.0", hook | {"templates/web.yaml": template(web, workload("Deployment", "worker", chart_pod(WEB_IMAGE), labels=LABELS), claim("data"))})
+    app.approve("1.1.0")
+    has(app.deploy("canary", "1.1.0", "--follow", status=1), "has rolled back to 1.0.0")
+    app.wait_for("1.1.0", "WentBack")
+    (left,) = app.api.items("Deployment", f"{app.name}-canary")
+    assert not field(left, "spec.template.spec.containers.0.env")
+    assert claim_uid(app, "data")
+
+
 def test_claim_that_the_tenant_mounts_by_name_is_not_called_unused(region: Region) -> None:
     app = App(region, "mounted", "canary")
     web = workload("Deployment", "web", chart_pod(WEB_IMAGE, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]), labels=LABELS)
@@ -276,7 +292,7 @@ def test_statefulset_that_would_take_its_claims_along_is_retained_and_named(regi
     app.release("abort", "queue-1.1.0")
     app.wait_for_due("canary", "1.0.0")
     app.deploy("canary")
-    app.wait_for("1.1.0", "GoingBack", "waits until you delete queue-canary/statefulset/queue")
+    app.wait_for("1.1.0", "GoingBack", "until you delete queue-canary/statefulset/queue")
     assert claim_uid(app, "data-queue-0")
     region.cluster.kubectl("delete", "statefulset/queue", "-n", "queue-canary")
     app.wait_for("1.1.0", "Aborted")

@@ -27,7 +27,8 @@ def region() -> Iterator[FluxRegion]:
 def with_fixed_source(source: Object, release: Object) -> tuple[Object, Object]:
     """The recipe of earlier manuals, which must keep working."""
     source["metadata"]["name"] = release["spec"]["chartRef"]["name"] = "shop"
-    del release["spec"]["timeout"], release["spec"]["postRenderers"]
+    for name in ("timeout", "postRenderers", "install", "upgrade", "rollback"):
+        del release["spec"][name]
     return source, release
 
 
@@ -51,7 +52,9 @@ def test_no_image_runs_before_its_migration_and_a_fix_clears_the_failed_release(
     assert app.due("prod") == "1.0.0"
     app.api.wait_for_condition("Release", "shop-1.1.0", "Stalled")
 
-    app.ship("1.2.0", DATA | MIGRATION)
+    never_bound = claim("backup")
+    never_bound["spec"]["resources"]["requests"]["storage"] = "1Ti"
+    app.ship("1.2.0", DATA | MIGRATION | {"templates/backup.yaml": template(never_bound)})
     app.wait_for("1.2.0", "RolledOut")
     assert all(app.helm_history(one)[-1]["chart"].startswith("shop-1.2.0") for one in ("canary", "prod"))
     assert not condition(app.api.wait_for("Release", "shop-1.1.0", lambda one: condition(one, "Stalled")["status"] == "False"), "Ready")
@@ -59,6 +62,23 @@ def test_no_image_runs_before_its_migration_and_a_fix_clears_the_failed_release(
     app.commit(*app.recipe("prod"))
     app.api.wait_for_deletion("HelmRelease", "shop", "shop-canary")
     assert claim_uid(app, "canary") == before, "the recipe keeps claims also in an uninstall"
+
+
+@pytest.mark.parametrize("recipe", ["present", "earlier"])
+def test_what_a_failed_upgrade_added_is_removed_or_named(region: FluxRegion, recipe: str) -> None:
+    app = FluxApp(region, recipe, "canary")
+    app.commit(*(app.recipe("canary") if recipe == "present" else with_fixed_source(*app.recipe("canary"))))
+    app.ship("1.0.0")
+    app.wait_for("1.0.0", "RolledOut")
+    region.stand_ins.failing_jobs.add(app.web_digest("1.1.0"))
+    worker = {"templates/worker.yaml": template(workload("Deployment", "worker", chart_pod(WEB_IMAGE), labels=LABELS))}
+    app.ship("1.1.0", DATA | worker | {path: text.replace("pre-upgrade", "post-upgrade") for path, text in MIGRATION.items()})
+    if recipe == "earlier":
+        app.wait_for("1.1.0", "GoingBack", "until you delete earlier-canary/deployment/worker")
+        app.api.delete("Deployment", "worker", "earlier-canary")
+    app.wait_for("1.1.0", "WentBack", "wave canary failed")
+    assert [one["metadata"]["name"] for one in app.api.items("Deployment", f"{recipe}-canary")] == ["web"]
+    assert claim_uid(app, "canary")
 
 
 def test_failed_upgrade_counts_from_another_namespace(region: FluxRegion) -> None:

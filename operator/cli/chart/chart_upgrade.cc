@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
+#include <ranges>
 #include <string_view>
 #include <utility>
 
 #include "operator/api/helm.h"
 #include "operator/cli/chart/chart_changes.h"
+#include "operator/cli/chart/cluster_readers.h"
 #include "src/base/json_members.h"
 
 namespace rempart::cli {
@@ -122,6 +125,36 @@ bool IsUpgradeHook(const ChartObjectKey& key, const Json& object) {
   return (key.kind == "Job" || key.kind == "Pod") && HookOf(object).contains("-upgrade");
 }
 
+// By default Helm deletes a hook's object before it creates it, whatever its resource policy.
+bool IsReplacedClaim(const ChartObjectKey& key, const Json& object) {
+  const std::string hook = HookOf(object),
+                    policy = TextOrEmpty(ValueAt(object, {"metadata", "annotations", "helm.sh/hook-delete-policy"}));
+  return key.kind == "PersistentVolumeClaim" && (hook.contains("-upgrade") || hook.contains("-rollback")) &&
+         (policy.empty() || policy.contains("before-hook-creation"));
+}
+
+bool AnyFile(const RenderedChart& chart, bool (*matches)(const std::string& text)) {
+  return std::ranges::any_of(chart.files, [&](const auto& file) { return matches(file.second); });
+}
+
+// `helm template` always renders revision 1.
+bool MayBeNamedByRevision(const ChartObjectKey& key, const RenderedChart& chart) {
+  return key.kind == "Job" && (key.name.ends_with("-1") || key.name.contains("-1-")) &&
+         AnyFile(chart, [](const std::string& text) { return text.contains(".Release.Revision"); });
+}
+
+// A chart that reads the cluster may keep what it has generated.
+ChartFindings FindRegeneratedSecrets(const RenderedChart& before, const RenderedChart& after) {
+  ChartFindings findings;
+  if (AnyFile(after, CallsLookup)) return findings;
+  for (const auto& [key, fields] : after.random_fields)
+    if (key.kind == "Secret" && ManagedForm(before, key) != nullptr && ManagedForm(after, key) != nullptr)
+      findings.push_back({"",
+                          key.Name() + " gets new random values at each upgrade and rollback, unless values set them",
+                          {fields.begin(), fields.end()}});
+  return findings;
+}
+
 }  // namespace
 
 ChartFindings FindUpgradeObstacles(const RenderedChart& before, const RenderedChart& after) {
@@ -131,7 +164,7 @@ ChartFindings FindUpgradeObstacles(const RenderedChart& before, const RenderedCh
     const Json *old = ManagedForm(before, key), *now = ManagedForm(after, key);
     if (auto fields =
             old != nullptr && now != nullptr ? FindImmutableChanges(key, *old, *now) : std::vector<std::string>();
-        !fields.empty())
+        !fields.empty() && !MayBeNamedByRevision(key, after))
       findings.push_back({"", key.Name() + " changes an immutable field, so the upgrade fails", std::move(fields)});
     if (now != nullptr && before.in_crds_folder.contains(key) && before.objects.contains(key))
       findings.push_back(
@@ -161,7 +194,15 @@ ChartFindings FindIrreversible(const RenderedChart& before, const RenderedChart&
     findings.push_back({"renamed", fmt::format("the chart {} is now named {}. Flux uninstalls it first, unless the "
                                                "HelmRelease has upgrade.chartNameChangeStrategy: InPlaceUpdate",
                                                before.name, after.name)});
+  const auto is_replaced = [&](const ChartObjectKey& key) {
+    const auto it = after.objects.find(key);
+    return it != after.objects.end() && IsReplacedClaim(key, it->second.back());
+  };
+  for (const ChartObjectKey& key : std::views::keys(after.objects) | std::views::filter(is_replaced))
+    findings.push_back({key.Name(), "a hook, so each upgrade DELETES it with its data. Rempart cannot retain it"});
+  std::ranges::move(FindRegeneratedSecrets(before, after), std::back_inserter(findings));
   for (const auto& [key, form] : FindDropped(before, after)) {
+    if (is_replaced(key)) continue;
     if (IsDeletableData(key, *form))
       findings.push_back({key.Name(), key.Name() + " is removed, which can delete its data"});
     else if (HasClaims(key, *form))

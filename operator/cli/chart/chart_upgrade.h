@@ -10,7 +10,7 @@ namespace rempart::cli {
 ChartFindings FindUpgradeObstacles(const RenderedChart& before, const RenderedChart& after);
 // The objects with data that only the new chart has.
 ChartFindings FindDeletedByRollback(const RenderedChart& before, const RenderedChart& after);
-// What a rollback does not undo: upgrade hooks, removed data, and claims that have grown.
+// What a rollback does not undo: upgrade hooks, removed data, replaced passwords, and claims that have grown.
 ChartFindings FindIrreversible(const RenderedChart& before, const RenderedChart& after);
 // Whether an upgrade runs a Job or a pod, which may migrate data.
 bool HasUpgradeHook(const RenderedChart& chart);

@@ -9,7 +9,6 @@
 #include <vector>
 
 namespace rempart::cli {
-namespace {
 
 bool CallsLookup(const std::string& text) {
   // Within an action, or on a line of its own in one that spans lines.
@@ -17,6 +16,8 @@ bool CallsLookup(const std::string& text) {
                                re2::RE2::Latin1);
   return re2::RE2::PartialMatch(text, lookup);
 }
+
+namespace {
 
 // Splits a file of named templates before each `define`. Any other file is one part.
 std::vector<std::string> SplitAtDefines(const std::string& path, const std::string& content) {

@@ -8,6 +8,9 @@
 
 namespace rempart::cli {
 
+// Whether the text of a template calls `lookup`. Pure.
+bool CallsLookup(const std::string& text);
+
 // Whether a template with RBAC or webhooks rendered nothing. Pure.
 bool IsSwitchedOff(const RenderedChart& chart, const std::string& path);
 

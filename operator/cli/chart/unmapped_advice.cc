@@ -100,7 +100,8 @@ std::vector<std::string> UnmappedAdviser::Advise(const std::string& image) const
   }
   lines.push_back(
       release +
-      "install with `release deploy CHANNEL -- --post-renderer rempart`, which pins it (see `kubectl rempart fix`)");
+      "install with `release deploy CHANNEL -- --post-renderer rempart`, which pins it. That needs Helm 4 and "
+      "Rempart's Helm plugin; `kubectl rempart fix --help` has the flags for Helm 3");
   return lines;
 }
 

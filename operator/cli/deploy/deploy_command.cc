@@ -312,6 +312,13 @@ class Deployer {
       context_.Show(fmt::format(
           "warning: these values are no longer set: {}. `helm get values {} -n {} --revision {}` prints them\n",
           dropped, name, ns_.name(), revision - 1));
+    const auto secrets = revision > 1 ? storage_.DeletedSecretsInUse(name, revision) : std::set<std::string>();
+    for (const std::string& secret : secrets.value_or(std::set<std::string>()))
+      context_.Show(
+          fmt::format("warning: Helm has deleted the Secret {}, which the chart still uses. Create it again from: helm "
+                      "get manifest "
+                      "{} -n {} --revision {}\n",
+                      Printable(secret, 253), name, ns_.name(), revision - 1));
     const auto in_chart = claims.empty() ? std::set<std::string>() : storage_.Claims(name);
     const auto workloads = claims.empty() ? std::vector<HelmWorkload>() : ns_.ListHelmWorkloads();
     if (!in_chart || !workloads) return;
@@ -319,11 +326,11 @@ class Deployer {
       if (!in_chart->contains(claim) && std::ranges::none_of(*workloads, [&](const HelmWorkload& one) {
             return std::ranges::count(one.claims, claim) > 0;
           }))
-        context_.Show(
-            fmt::format("warning: the chart no longer has the claim {0}. It is kept, unless it opted out. If its data "
-                        "is not needed, run: "
-                        "kubectl delete pvc -n {1} {0}\n",
-                        claim, ns_.name()));
+        context_.Show(fmt::format(
+            "warning: the chart no longer has the claim {0}. It is kept, unless it opted out or is a hook. If its data "
+            "is not needed, run: "
+            "kubectl delete pvc -n {1} {0}\n",
+            claim, ns_.name()));
   }
 
   CommandResult Upgrade(const InstalledRelease& installed, const DueRelease& due, const TenantValues& values) {

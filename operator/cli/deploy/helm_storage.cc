@@ -6,6 +6,7 @@
 #include <functional>
 #include <nlohmann/json.hpp>
 
+#include "operator/api/helm.h"
 #include "src/base/json_members.h"
 #include "src/manifest/for_each_object.h"
 
@@ -38,17 +39,47 @@ Result<Json> HelmStorage::Values(const std::string& name, int revision) const {
   return QueryJson({"get", "values", name, "--revision=" + std::to_string(revision)});
 }
 
-Result<std::set<std::string>> HelmStorage::Claims(const std::string& name) const {
-  const auto output = helm_.query(Command({"get", "manifest", name}));
+Result<std::vector<Json>> HelmStorage::Objects(const std::string& name, int revision) const {
+  const auto output = helm_.query(Command({"get", "manifest", name, "--revision=" + std::to_string(revision)}));
   if (!output) return Fail(output.error());
-  std::set<std::string> claims;
+  std::vector<Json> objects;
   const Status read = manifest::ForEachObject(*output, "the Helm release", [&](manifest::Manifest& one) {
-    if (MemberText(one.object, "kind") == "PersistentVolumeClaim")
-      claims.insert(TextOrEmpty(ValueAt(one.object, {"metadata", "name"})));
+    objects.push_back(std::move(one.object));
     return Status();
   });
   if (!read) return Fail(read.error());
+  return objects;
+}
+
+Result<std::set<std::string>> HelmStorage::Claims(const std::string& name) const {
+  const auto objects = Objects(name, 0);
+  if (!objects) return Fail(objects.error());
+  std::set<std::string> claims;
+  for (const Json& object : *objects)
+    if (MemberText(object, "kind") == "PersistentVolumeClaim")
+      claims.insert(TextOrEmpty(ValueAt(object, {"metadata", "name"})));
   return claims;
+}
+
+Result<std::set<std::string>> HelmStorage::DeletedSecretsInUse(const std::string& name, int revision) const {
+  const auto before = Objects(name, revision - 1);
+  if (!before) return Fail(before.error());
+  std::set<std::string> dropped, used;
+  for (const Json& object : *before)
+    if (MemberText(object, "kind") == "Secret" &&
+        ValueAt(object, {"metadata", "annotations", api::kHelmKeepAnnotation}) != "keep")
+      dropped.insert(TextOrEmpty(ValueAt(object, {"metadata", "name"})));
+  const auto after = dropped.empty() ? std::vector<Json>() : Objects(name, revision);
+  if (!after) return Fail(after.error());
+  for (const Json& object : *after) {
+    if (MemberText(object, "kind") == "Secret") dropped.erase(TextOrEmpty(ValueAt(object, {"metadata", "name"})));
+    const Json fields = object.flatten();
+    for (const auto& [path, value] : fields.items())
+      if (path.ends_with("/secretName") || path.ends_with("/secretKeyRef/name") || path.ends_with("/secretRef/name"))
+        used.insert(TextOrEmpty(value));
+  }
+  std::erase_if(dropped, [&](const std::string& secret) { return !used.contains(secret); });
+  return dropped;
 }
 
 Result<std::set<std::string>> HelmStorage::ReleasesOfChart(const std::string& chart) const {

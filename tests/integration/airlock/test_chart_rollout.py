@@ -122,7 +122,8 @@ def test_rollback_removes_what_a_failed_upgrade_added(region: Region, major: int
     web = workload("Deployment", "web", chart_pod(WEB_IMAGE, {"env": [{"name": "SCHEMA", "value": "2"}]}), labels=LABELS)
     hook = {path: text.replace("pre-upgrade", "post-upgrade").replace('"backoffLimit"', '"activeDeadlineSeconds": 1, "backoffLimit"')
             for path, text in migration(NO_NODE).items()}
-    app.offer("1.1.0", hook | {"templates/web.yaml": template(web, workload("Deployment", "worker", chart_pod(WEB_IMAGE), labels=LABELS), claim("data"))})
+    worker = workload("Deployment", "worker", chart_pod(WEB_IMAGE), labels=LABELS)
+    app.offer("1.1.0", hook | {"templates/web.yaml": template(web, worker, claim("data"))})
     app.approve("1.1.0")
     has(app.deploy("canary", "1.1.0", "--follow", status=1), "has rolled back to 1.0.0")
     app.wait_for("1.1.0", "WentBack")
@@ -131,14 +132,17 @@ def test_rollback_removes_what_a_failed_upgrade_added(region: Region, major: int
     assert claim_uid(app, "data")
 
 
-def test_claim_that_the_tenant_mounts_by_name_is_not_called_unused(region: Region) -> None:
+def test_existing_claim_and_secret_that_the_chart_had_created(region: Region) -> None:
     app = App(region, "mounted", "canary")
-    web = workload("Deployment", "web", chart_pod(WEB_IMAGE, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]), labels=LABELS)
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}, {"name": "login", "secret": {"secretName": "login"}}]
+    web = workload("Deployment", "web", chart_pod(WEB_IMAGE, volumes=volumes), labels=LABELS)
     web["spec"]["replicas"] = 0
-    app.offer("1.0.0", {"templates/web.yaml": template(web)} | only_if("not .Values.existing", {"templates/data.yaml": template(claim("data"))}))
+    own = template(claim("data"), {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "login"}})
+    app.offer("1.0.0", {"templates/web.yaml": template(web)} | only_if("not .Values.existing", {"templates/data.yaml": own}))
     app.approve("1.0.0")
     app.deploy("canary", "1.0.0")
-    assert "kubectl delete pvc" not in app.deploy("canary", "--", "--set", "existing=true")
+    output = app.deploy("canary", "--", "--set", "existing=true")
+    assert "kubectl delete pvc" not in output and "Helm has deleted the Secret login" in output
     assert claim_uid(app, "data")
 
 

@@ -150,6 +150,32 @@ TEST(ChartReview, AClaimThatIsDroppedOrRenamedMustBeAccepted) {
   EXPECT_TRUE(renamed("StatefulSet").empty());
 }
 
+TEST(ChartReview, AClaimThatIsAHookMustBeAcceptedAndIsNotCalledKept) {
+  const auto claim = [](const char* annotations) {
+    return Manifest("v1", "PersistentVolumeClaim", fmt::format("name: data, annotations: {{{}}}", annotations), "");
+  };
+  const std::string hook = claim("helm.sh/hook: 'pre-install,pre-upgrade'"), once = claim("helm.sh/hook: pre-install");
+  for (const std::string& before : {claim(""), hook}) {
+    EXPECT_THAT(Review(before, hook).NamesToAccept(), ElementsAre("PersistentVolumeClaim/data"));
+    EXPECT_THAT(Review(before, hook).Describe(true), AllOf(HasSubstr("DELETES"), Not(HasSubstr("is kept"))));
+  }
+  EXPECT_THAT(Review(once, once).NamesToAccept(), IsEmpty());
+}
+
+TEST(ChartReview, ShowsAPasswordThatEachUpgradeReplacesAndNoJobThatItRenames) {
+  const auto review = [](const char* source) {
+    const auto job = [](const char* spec) { return Manifest("batch/v1", "Job", "name: setup-1", spec); };
+    const std::string secret = Manifest("v1", "Secret", "name: db", "");
+    RenderedChart after = Rendered(secret + job("spec: {template: {a: b}}"));
+    after.random_fields[{"Secret", "db", "", kReviewNamespace}] = {"/data/password"};
+    after.files["templates/all.yaml"] = source;
+    return ReviewChart({Rendered(secret + job("")), after}, {}, {}).value().Describe(true);
+  };
+  EXPECT_THAT(review(""), AllOf(HasSubstr("Secret/db gets new random values"), HasSubstr("the upgrade fails")));
+  EXPECT_THAT(review(R"({{ lookup "v1" "Secret" .Release.Revision }})"),
+              AllOf(Not(HasSubstr("new random values")), Not(HasSubstr("the upgrade fails"))));
+}
+
 TEST(ChartReview, WarnsOfImmutableFieldsButNotOfTheirDefaults) {
   const auto fails = [](const char* version, const char* kind, const char* before, const char* after) {
     return Review(Manifest(version, kind, "name: a", before), Manifest(version, kind, "name: a", after))

@@ -91,7 +91,9 @@ Result<Version> KeyCatalog::Find(const KeyId& id) {
   if (!Lookup(id)) SearchForMissed(id);
   if (const auto version = Lookup(id)) return *version;
   if (postponed_) return Fail(Error::Transient("logging in to the HSM to look for " + id.text() + "; try again"));
-  if (const auto current = Current(); !current) return current;
+  const auto current = Current();
+  NoteMissedRotation(id);
+  if (!current) return current;
   return Fail(Error::NotFound("the token has no key " + id.text() +
                               ": the data was encrypted with another token, or with a newer copy of this one"));
 }
@@ -165,6 +167,25 @@ void KeyCatalog::Publish(const Result<Labels>& labels) {
       state.uses[label->id.text()].first_seen = std::chrono::floor<std::chrono::seconds>(clock_.Now());
   }
   now_.versions = ReadVersions(*labels, state.known);
+  CheckMissedRotation();
+}
+
+void KeyCatalog::NoteMissedRotation(const KeyId& id) {
+  const std::scoped_lock lock(mutex_);
+  if (IsSuccessor(id, now_.versions)) now_.missed_rotation = std::max(now_.missed_rotation.value_or(id), id);
+  CheckMissedRotation();
+}
+
+// The other nodes may have retired the version with which this one would encrypt.
+void KeyCatalog::CheckMissedRotation() {
+  std::optional<KeyId>& missed = now_.missed_rotation;
+  if (missed && !IsSuccessor(*missed, now_.versions)) missed.reset();
+  if (!missed || !now_.usable) return;
+  now_.usable = Fail({.kind = ErrorKind::kConflict,
+                      .message = "the token is an older copy: it lacks " + missed->text() +
+                                 ", which an API server has requested. Copy the token from the node that has it. If "
+                                 "there is none, see rempart-keys kms recover",
+                      .reason = kOlderToken});
 }
 
 void KeyCatalog::NoteUse(const KeyId& id, bool encrypted) {

@@ -29,6 +29,7 @@ class KeyCatalog {
     Status usable = Fail(Error::Transient("the HSM is not connected yet"));
     Labels token;
     NodeState state;
+    std::optional<KeyId> missed_rotation;  // a newer version that an API server has asked for, and the token lacks
   };
 
   // Reads STATE/known-keys.json. `connect` opens the token if it is not open; it is called by one thread at a time.
@@ -65,6 +66,8 @@ class KeyCatalog {
   bool Search(bool may_reconnect, const std::optional<KeyId>& wanted);
   void SearchForMissed(const KeyId& id);
   bool MayReconnect() const;
+  void NoteMissedRotation(const KeyId& id);
+  void CheckMissedRotation();  // with mutex_ held
   void Publish(const Result<Labels>& labels);
 
   pkcs11::Token& token_;

@@ -98,7 +98,7 @@ Status CheckMayRetire(const NodeFacts& facts, const std::vector<Version>& versio
   }
   if (!encrypted) {
     return Fail(Error::Conflict("no newer version has been used to encrypt on node " + facts.node +
-                                " yet, so its API server has not rewritten any Secret. Wait 4 minutes after the "
+                                " yet, so its API server has not rewritten any Secret. Wait 9 minutes after the "
                                 "rotation, and rewrite all Secrets"));
   }
   if (!facts.shared_token || facts.other_nodes.empty() || facts.now >= rotated + kRotationSpreads) return {};
@@ -143,7 +143,7 @@ Result<Plan> PlanRotate(const Command& command, const NodeFacts& facts, const st
   }
   const Label key = NextKey(ReadVersions(facts.token, facts.state.known), random);
   return Plan{{key},
-              fmt::format("created {}. Back up the token now{}. In 4 minutes, rewrite all Secrets", key.id.text(),
+              fmt::format("created {}. Back up the token now{}. In 9 minutes, rewrite all Secrets", key.id.text(),
                           facts.shared_token ? "" : ", and copy it to all other control plane nodes")};
 }
 

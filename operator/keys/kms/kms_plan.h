@@ -18,8 +18,9 @@ namespace rempart::keys::kms {
 inline constexpr char kNotInitialized[] = "NotInitialized", kEmptyToken[] = "EmptyToken", kWrongToken[] = "WrongToken",
                       kOlderToken[] = "OlderToken";
 
-// After a rotation, plugins find the new version within 20 s, and an API server keeps its seed for 3 more minutes.
-inline constexpr std::chrono::minutes kRotationSpreads{4};
+// After a rotation, plugins find the new version within a minute, and an API server keeps its seed for 3 more.
+// Kubernetes' guide to KMS providers adds 5 as a margin.
+inline constexpr std::chrono::minutes kRotationSpreads{9};
 
 // OK if the token has a usable current version, all that was `known`, and the `expected` version. Only the key of a
 // retired version may be gone. Errors: kConflict, with one of the reasons above.

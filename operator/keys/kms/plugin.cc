@@ -336,6 +336,7 @@ NodeFacts Plugin::Facts(const KeyCatalog::Snapshot& seen) const {
                   .node = options_.node,
                   .shared_token = options_.shared_token,
                   .now = clock_.Now()};
+  if (seen.missed_rotation) facts.refused.insert(*seen.missed_rotation);
   const std::scoped_lock lock(mutex_);
   for (const auto& [id, asked] : refused_keys_)
     if (clock_.Mono() - asked < kRefusedKeyCounts) facts.refused.insert(id);
@@ -358,7 +359,7 @@ Result<Plan> Plugin::Decide(const Command& command) {
   }
   const auto random = crypto::SecretBytes(8);
   if (!random) return Fail(random.error());
-  return PlanCommand(command, facts, ToHex(*random));
+  return PlanCommand(command, facts, ContinueLineage(seen.versions, ToHex(*random)));
 }
 
 Result<Json> Plugin::Run(const Command& command) {

@@ -83,4 +83,15 @@ std::vector<Version> ReadVersions(const Labels& token, const Labels& known) {
   return versions;
 }
 
+std::string ContinueLineage(const std::vector<Version>& versions, std::string random) {
+  constexpr std::size_t kLineageDigits = 8;
+  if (!versions.empty()) random.replace(0, kLineageDigits, versions.front().id.random, 0, kLineageDigits);
+  return random;
+}
+
+bool IsSuccessor(const KeyId& id, const std::vector<Version>& versions) {
+  return !versions.empty() && id.version > versions.back().id.version &&
+         ContinueLineage(versions, id.random) == id.random;
+}
+
 }  // namespace rempart::keys::kms

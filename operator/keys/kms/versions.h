@@ -50,4 +50,9 @@ struct Version {
 // Oldest first: the last one is the current version. `known` are the labels that were seen before.
 std::vector<Version> ReadVersions(const Labels& token, const Labels& known);
 
+// A new version's random part begins like that of the first. So a node can tell a version that it has missed from the
+// key of another token.
+std::string ContinueLineage(const std::vector<Version>& versions, std::string random);
+bool IsSuccessor(const KeyId& id, const std::vector<Version>& versions);
+
 }  // namespace rempart::keys::kms

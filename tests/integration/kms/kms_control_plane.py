@@ -12,12 +12,12 @@ from pathlib import Path
 from lib import etcd
 from lib.api import Object, load
 from lib.cluster import Cluster, ClusterClient
-from lib.kms_plugin import SHIPPED, SHIPPED_SOCKET, KmsPlugin
+from lib.kms_plugin import SHIPPED, SHIPPED_SOCKET, KmsPlugin, documented
 from lib.net import NO_ANSWER
 from lib.process import Process
 from lib.wait import wait_until
 
-KEY_ID = re.compile(rb"rempart-v[0-9]+-[0-9a-f]{16}")  # as docs/kms.md counts them
+KEY_ID = re.compile(documented("etcdctl get /registry/ ").split("'")[1].encode())
 ENCRYPTED_PREFIX = b"k8s:enc:kms:v2:rempart:"
 
 
@@ -73,15 +73,14 @@ class ControlPlane(Cluster):
         assert {one["metadata"]["name"]: base64.b64decode(one["data"]["password"]).decode() for one in secrets} == self.written
 
     def migrate(self) -> None:
-        """Runs the command of docs/kms.md."""
-        self.kubectl("replace", "-f", "-", stdin=self.kubectl("get", "secrets", "-A", "-o", "json").stdout)
+        self.run("bash", "-eo", "pipefail", "-c", documented("kubectl patch -f -"))
 
     def stored(self) -> dict[str, bytes]:
         """Returns the Secrets of the namespace default as etcd has them."""
         return {path.rpartition("/")[2]: value for path, value in etcd.read(self, "/registry/secrets/default/").items()}
 
     def key_ids(self) -> dict[str, int]:
-        return Counter(found.decode() for value in self.stored().values() for found in KEY_ID.findall(value))
+        return Counter(found.decode() for value in etcd.read(self, "/registry/").values() for found in KEY_ID.findall(value))
 
 
 class SecondApiServer(ClusterClient):

@@ -9,7 +9,7 @@ from kms_status import status_says_encrypted_only_when_all_secrets_are
 from kms_two_api_servers import two_api_servers_with_different_keys_are_detected_and_repaired
 
 from lib import ledger
-from lib.api import ApiError
+from lib.api import ApiError, load
 from lib.checks import firing_alerts
 from lib.kms_plugin import SHIPPED, KmsPlugin
 from lib.wait import wait_until
@@ -18,14 +18,16 @@ OUTAGE_SECONDS = 60  # kube-apiserver polls Status once a minute
 
 
 def secrets_survive_migration_rotation_and_retirement(plugin: KmsPlugin, plane: ControlPlane) -> None:
-    plane.api.create_namespace("kube-system")  # for its service account: only a mirror pod needs none
-    plane.api.create(SHIPPED / "static-pod.yaml", dryRun="All")
+    (pod,) = load(SHIPPED / "static-pod.yaml")  # its mirror pod has a key ID too, which must not be counted
+    pod["spec"]["containers"][0]["env"] = [{"name": "REMPART_KMS_EXPECT_KEY", "value": plane.first_key}]
+    pod["metadata"]["annotations"], pod["spec"]["nodeName"] = {"kubernetes.io/config.mirror": "1"}, "cp-1"
+    plane.api.create(pod)
     encrypt_existing_secrets(plane)
     restart_api_server_before_plugin(plugin, plane)
     current = rotate_twice_without_migration(plugin, plane)
     retire_too_early(plugin, plane)
     migrate_and_retire(plugin, plane, current)
-    plugin.stop()
+    turn_encryption_off(plugin, plane)
     plugin.verify_ledger()
 
 
@@ -90,6 +92,17 @@ def migrate_and_retire(plugin: KmsPlugin, plane: ControlPlane, current: str) -> 
     plane.restart_until_ready()
     plane.assert_all_readable()
     assert [version["state"] for version in plugin.versions()] == ["Retired", "Retired", "Current"]
+
+
+def turn_encryption_off(plugin: KmsPlugin, plane: ControlPlane) -> None:
+    plane.configure("secrets", plane.identity, plane.kms)
+    plane.restart_until_ready()
+    plane.migrate()
+    assert not plane.key_ids()
+    plane.configure("secrets", plane.identity)
+    plugin.stop()
+    plane.restart_until_ready()
+    plane.assert_all_readable()
 
 
 def read_and_write_during_outage(plane: ControlPlane) -> None:

@@ -271,7 +271,7 @@ TEST_F(KmsPlugin, TheDocumentedRotationNeedsNoForceAlsoOverARestart) {
   (void)a_.Encrypt();
   a_.Restart();
   EXPECT_THAT(a_.Run("retire", {"1"}),
-              HasSubstr("API servers of b may still encrypt with it until 2026-01-01T00:04:00Z"));
+              HasSubstr("API servers of b may still encrypt with it until 2026-01-01T00:09:00Z"));
   clock_.Advance(kRotationSpreads);
   a_.Restart();
   EXPECT_EQ(a_.Run("retire", {"1"}), "");

@@ -252,8 +252,8 @@ keys.hsm.module:
   bad: [libnethsm.so, 7]
 keys.hsm.token:
   with: {keys: {enabled: true, region: france}}
-  good: [tenants, Slot-1]
-  bad: ["", "a b", 1234567890123456789012345678901234]
+  good: [tenants, Slot-1, NSS Certificate DB, 'clés: "#1"']
+  bad: ["", "ends with a space ", 1234567890123456789012345678901234]
 keys.hsm.pinSecretName:
   with: {keys: {enabled: true, region: france}}
   good: [hsm-pin]
@@ -264,7 +264,7 @@ keys.hsm.formerPinSecretNames:
   bad: [old-pin, [Old]]
 keys.hsm.former:
   with: {keys: *enabled}
-  good: [[{module: /opt/hsm/libold.so, token: old, pinSecretName: old-pin, iv: theirs-at-end, reserved: "a='b c'&d"}]]
+  good: [[{module: /opt/hsm/libold.so, token: 'old; 100%', pinSecretName: old-pin, iv: theirs-at-end, reserved: "a='b c'&d"}]]
   bad: [[{module: /opt/hsm/libold.so, token: old}]]
 keys.root.uri:
   apart: it excludes keys.hsm.module

@@ -144,7 +144,7 @@ spec:
         image: {{ include "rempart.image" $ | quote }}
         imagePullPolicy: {{ $.Values.image.pullPolicy }}
         command: [/usr/bin/rempart-keys, prepare-token]
-        args: ["--hsm-token={{ .hsm.token }}", --hsm-pin-file=/etc/rempart-keys/pin/pin]
+        args: [{{ print "--hsm-token=" .hsm.token | replace "$" "$$" | quote }}, --hsm-pin-file=/etc/rempart-keys/pin/pin]
         env:
           {{- toYaml $environment | nindent 8 }}
         securityContext:
@@ -174,13 +174,13 @@ spec:
         {{- with .hsm.module }}
         - --hsm-module={{ . }}
         {{- end }}
-        - --hsm-token={{ .hsm.token }}
+        - {{ print "--hsm-token=" .hsm.token | replace "$" "$$" | quote }}
         - --hsm-pin-file=/etc/rempart-keys/pin/pin
         {{- range $i, $_ := $formerPins }}
         - --former-pin-file=/etc/rempart-keys/former-pin-{{ $i }}/pin
         {{- end }}
         {{- range $i, $hsm := .hsm.former }}
-        - {{ printf "--former-hsm=pkcs11:token=%s?module-path=%s&pin-source=/etc/rempart-keys/former-hsm-%d/pin&x-iv=%s&x-reserved=%s" .token .module $i (.iv | default "ours") (.reserved | default "" | urlquery | replace "+" "%20") | quote }}
+        - {{ printf "--former-hsm=pkcs11:token=%s?module-path=%s&pin-source=/etc/rempart-keys/former-hsm-%d/pin&x-iv=%s&x-reserved=%s" (.token | urlquery | replace "+" "%20") .module $i (.iv | default "ours") (.reserved | default "" | urlquery | replace "+" "%20") | quote }}
         {{- end }}
         {{- range $volume, $root := $roots }}
         {{- $secret := printf (hasPrefix "pkcs11:" .uri | ternary "&pin-source=/etc/rempart-keys/%s/pin" "?credentials-dir=/etc/rempart-keys/%s") $volume }}

@@ -254,6 +254,9 @@ flux_dir() { say "$CACHE/tools/flux-$(cat "$FLUX_MODULE"/{go.mod,main.go} | cksu
 FLUX_CONTROLLERS_MODULE=$ROOT/tests/integration/flux/controllers
 flux_controllers_dir() { say "$CACHE/tools/flux-controllers-$(cksum <"$FLUX_CONTROLLERS_MODULE/go.mod" | cut -d' ' -f1)"; }
 
+# etcdutl_program: where `hack/bootstrap etcdutl` puts etcd's restore tool
+etcdutl_program() { say "$CACHE/tools/etcdutl-$(cksum <"$TOOL_MODULE/etcdutl/go.mod" | cut -d' ' -f1)"; }
+
 # operators_dir: where `hack/bootstrap operators` puts the programs and manifests of third-party operators
 OPERATORS=$ROOT/tests/e2e/operators
 operators_dir() { say "$CACHE/tools/operators-$(cat "$OPERATORS"/*/{go.mod,*.go} | cksum | cut -d' ' -f1)"; }

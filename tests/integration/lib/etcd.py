@@ -1,20 +1,30 @@
-"""Reads and writes a test cluster's etcd directly."""
+"""Reads, writes, saves and restores a test cluster's etcd."""
 import base64
 import http.client
 import json
+import os
+import shutil
+import signal
 from contextlib import closing
+from pathlib import Path
 
 from lib.api import Object
 from lib.cluster import Cluster
-from lib.wait import TIMEOUT
+from lib.paths import bootstrap, shell_path, temp_dir
+from lib.process import run
+from lib.wait import TIMEOUT, wait_until
+
+
+def _post(cluster: Cluster, path: str, body: Object) -> bytes:
+    with closing(http.client.HTTPConnection("127.0.0.1", cluster.first_port, timeout=TIMEOUT)) as connection:
+        connection.request("POST", f"/v3/{path}", json.dumps(body, default=lambda data: base64.b64encode(data).decode()))
+        response = connection.getresponse()
+        assert response.status == 200, response.read()
+        return response.read()
 
 
 def _call(cluster: Cluster, verb: str, body: Object) -> Object:
-    with closing(http.client.HTTPConnection("127.0.0.1", cluster.first_port, timeout=TIMEOUT)) as connection:
-        connection.request("POST", f"/v3/kv/{verb}", json.dumps(body, default=lambda data: base64.b64encode(data).decode()))
-        response = connection.getresponse()
-        assert response.status == 200, response.read()
-        return json.load(response)
+    return json.loads(_post(cluster, f"kv/{verb}", body))
 
 
 def read(cluster: Cluster, prefix: str) -> dict[str, bytes]:
@@ -25,3 +35,26 @@ def read(cluster: Cluster, prefix: str) -> dict[str, bytes]:
 def write(cluster: Cluster, values: dict[str, bytes]) -> None:
     """Writes in one transaction. Objects keep their uids, as in a restore with a bumped revision."""
     _call(cluster, "txn", {"success": [{"requestPut": {"key": key.encode(), "value": value}} for key, value in values.items()]})
+
+
+def save(cluster: Cluster) -> Path:
+    """Returns the file that `etcdctl snapshot save` would write."""
+    file = temp_dir("etcd") / "snapshot.db"
+    pieces = [json.loads(line)["result"] for line in _post(cluster, "maintenance/snapshot", {}).splitlines() if line]
+    file.write_bytes(b"".join(base64.b64decode(one["blob"]) for one in pieces))
+    return file
+
+
+def restore(cluster: Cluster, snapshot: Path) -> None:
+    """Restores with the flags that etcd recommends for Kubernetes, and restarts the API server."""
+    bootstrap("etcdutl")
+    pid_file, data, peer = cluster.state / "pids/etcd.pid", cluster.state / "etcd", f"http://127.0.0.1:{cluster.first_port + 1}"
+    pid, revision = int(pid_file.read_text()), int(_call(cluster, "range", {"key": b"none"})["header"]["revision"])
+    os.kill(pid, signal.SIGKILL)
+    wait_until("etcd to exit", lambda: not Path(f"/proc/{pid}/cwd").exists(), interval=0.05)
+    pid_file.unlink()
+    shutil.rmtree(data)
+    # An earlier restore has bumped the revision too, so a fixed amount could lie below the current one.
+    run(shell_path("etcdutl_program"), "snapshot", "restore", snapshot, "--data-dir", data, "--name", "node0", "--initial-cluster", f"node0={peer}",
+        "--initial-advertise-peer-urls", peer, "--bump-revision", revision + 1000, "--mark-compacted")
+    cluster.restart_api_server()

@@ -50,7 +50,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A TenantKey is a key that is created and used inside the region's HSM. Only allowed pods of its namespace, on the region's nodes, can use it. Deleting it destroys nothing in the HSM.
+        description: A TenantKey is a key that is created and used inside the region's key service. Only allowed pods of its namespace, on the region's nodes, can use it. Deleting it destroys nothing in the HSM.
         properties:
           apiVersion:
             description: The version of this representation of the object, rempart.dev/v1alpha1.

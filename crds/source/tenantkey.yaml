@@ -32,7 +32,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: >-
-          A TenantKey is a key that is created and used inside the region's HSM. Only allowed pods of its namespace, on the
+          A TenantKey is a key that is created and used inside the region's key service. Only allowed pods of its namespace, on the
           region's nodes, can use it. Deleting it destroys nothing in the HSM.
         type: object
         required: [spec]

@@ -41,12 +41,13 @@ std::vector<std::string> RestoredKeys(const Context& in) {
 }  // namespace
 
 Verdict LocalKeys(const Context& in) {
-  std::vector<std::string> missing, stopped, waiting;
+  std::vector<std::string> missing, hidden, stopped, waiting;
   std::size_t active = 0;
   for (const KeyFacts* key : in.region.Own(in.facts.keys)) {
     if (key->state == "Active") ++active;
     if (!in.Counts(key->ns)) continue;
     if (key->missing) missing.push_back(key->ns + "/" + key->name);
+    if (key->reason == "HidesRestoredKey") hidden.push_back(key->ns + "/" + key->name);
     // A tenant can make a new TenantKey wait, by recreating it. That must not turn the region red.
     if (key->state == "Waiting" || key->reason == "AlgorithmDiffers")
       (key->has_served ? stopped : waiting).push_back(key->ns + "/" + key->name);
@@ -55,6 +56,13 @@ Verdict LocalKeys(const Context& in) {
     return Verdict::Violated(in.Say("Keys are missing from the HSM: {}. Restore a backup.",
                                     "Des clés manquent dans le HSM : {}. Restaurez une sauvegarde.", Examples(missing)))
         .Found(FindingsOfKeys(missing));
+  if (!hidden.empty())
+    return Verdict::Violated(
+               in.Say("Restored keys are hidden by new ones of the same name: {}. See their Ready condition.",
+                      "Des clés restaurées sont masquées par de nouvelles clés du même nom : {}. Voir leur condition "
+                      "Ready.",
+                      Examples(hidden)))
+        .Found(FindingsOfKeys(hidden));
   if (!stopped.empty())
     return Verdict::Violated(
                in.Say("Keys that were in service are now unusable: {}. See their Ready condition.",
@@ -76,11 +84,17 @@ Verdict LocalKeys(const Context& in) {
   if (auto stale = WhyKeysAreStale(in)) return *std::move(stale);
   if (auto foreign = WhyRootIsNotLocal(in)) return *std::move(foreign);
   const bool wrapped = std::ranges::any_of(in.region.Own(in.facts.keys), &KeyFacts::wrapped);
+  const bool in_software =
+      std::ranges::any_of(in.region.Own(in.facts.keys), [](const KeyFacts* key) { return !key->in_software.empty(); });
+  const std::string place = wrapped ? in.Say("key service", "service de clés")
+                            : in_software
+                                ? in.Say("key service, in software (SoftHSM)", "service de clés logiciel (SoftHSM)")
+                                : "HSM";
   Verdict verdict = Verdict::Holds(
       *evidence, in.Say("Keys are used inside the region's {}, and only by pods on its nodes. Active keys: {}.{}",
                         "Les clés sont utilisées dans le {} de la région, et seulement par les pods de ses nœuds. Clés "
                         "actives : {}.{}",
-                        wrapped ? in.Say("key service", "service de clés") : "HSM", active, unusable));
+                        place, active, unusable));
   verdict.LeaveOut(
       wrapped
           ? in.Say(
@@ -88,9 +102,10 @@ Verdict LocalKeys(const Context& in) {
                 "use the root key, can recover them, even after their destruction.",
                 "Les clés enveloppées ne sont pas dans un HSM, mais dans la mémoire du service. Quiconque peut lire "
                 "etcd ou ses sauvegardes, et utiliser la clé racine, peut les récupérer, même après leur destruction.")
-          : in.Say("The HSM itself was not inspected. With SoftHSM, whoever has a backup and the PIN has the keys.",
-                   "Le HSM lui-même n'a pas été inspecté. Avec SoftHSM, une sauvegarde et le PIN suffisent pour "
-                   "obtenir les clés."));
+      : in_software
+          ? in.Say("SoftHSM keeps the keys in files. Whoever has a backup and the PIN has the keys.",
+                   "SoftHSM conserve les clés dans des fichiers. Une sauvegarde et le PIN suffisent pour les obtenir.")
+          : in.Say("The HSM itself was not inspected.", "Le HSM lui-même n'a pas été inspecté."));
   if (auto open = WhyStoresAreOpen(in)) verdict.LeaveOut(*std::move(open));
   return verdict;
 }

@@ -146,6 +146,9 @@ Status KeyService::ChooseKey(RequestContext& context, std::int64_t version) {
     return refuse(Reason::kKeyInvalid, Error::Denied,
                   fmt::format("specifies {}, but its former key is {}: create it again with that algorithm",
                               ToString(key.algorithm), ToString(choice->versions->algorithm)));
+  // Until the reconciler has corrected the spec.
+  if (auto stricter = options_.states != nullptr ? options_.states->Restrict(key, choice->versions->id) : nullptr)
+    context.snapshot.key = std::move(stricter);
   context.choice = *std::move(choice);
   return {};
 }

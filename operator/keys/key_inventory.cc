@@ -37,10 +37,8 @@ ExpectedKeys KeyInventoryReader::Expected() const {
         ChooseKeyVersions(*key, ring.KeysNamed(key->meta.key), own.get(), ReadKeyStatus(*key, region));
     for (const KeyVersionsPtr& stored_key : choice.All()) {
       expected.has_grants = expected.has_grants || !stored_key->granted_to.empty();
-      for (const std::string& text : stored_key->Labels()) {
-        expected.unused.erase(text);
-        if (ReadKeyLabel(text).value_or(KeyLabel()).version < key->min_version) expected.retired.insert(text);
-      }
+      expected.min_versions[KeyIdOf(key->meta.key, stored_key->id)] = key->min_version;
+      for (const std::string& text : stored_key->Labels()) expected.unused.erase(text);
     }
   }
   return expected;

@@ -42,8 +42,8 @@ std::vector<LedgerEntry> KeyJournal::NoteDeletion(const kube::ObjectKey& name, c
   return {{.event = "key-deleted", .ns = name.ns, .key = name.name, .region = region_}};
 }
 
-std::vector<LedgerEntry> KeyJournal::NoteKey(const api::TenantKey& key, const std::string& key_uid,
-                                             bool name_was_used) {
+std::vector<LedgerEntry> KeyJournal::NoteKey(const api::TenantKey& key, const std::string& key_uid, bool name_was_used,
+                                             const char* former_reason) {
   const Entry now{key.meta.uid, key_uid};
   const std::scoped_lock lock(mutex_);
   if (std::exchange(entries_[key.meta.key], now) == now) return {};
@@ -54,7 +54,7 @@ std::vector<LedgerEntry> KeyJournal::NoteKey(const api::TenantKey& key, const st
            .ns = key.meta.key.ns,
            .key = key.meta.key.name,
            .region = region_,
-           .reason = former ? "FormerKey" : "NewKey"}};
+           .reason = former ? former_reason : "NewKey"}};
 }
 
 Status KeyJournal::Save() {

@@ -24,7 +24,8 @@ class KeyJournal {
   // Both return the entries to record. `key` is null if no TenantKey has the name.
   std::vector<LedgerEntry> NoteDeletion(const kube::ObjectKey& name, const api::TenantKey* key);
   // `key_uid`: the id of the key in use. `name_was_used`: the HSM has another key of this name.
-  std::vector<LedgerEntry> NoteKey(const api::TenantKey& key, const std::string& key_uid, bool name_was_used);
+  std::vector<LedgerEntry> NoteKey(const api::TenantKey& key, const std::string& key_uid, bool name_was_used,
+                                   const char* former_reason = "FormerKey");
   // Call it when all is recorded. After a crash before it, a record is written twice.
   Status Save();
 

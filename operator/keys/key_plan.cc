@@ -12,6 +12,7 @@
 #include "operator/api/language.h"
 #include "operator/keys/model/key_choice.h"
 #include "operator/keys/model/key_quota.h"
+#include "operator/keys/model/key_state.h"
 #include "operator/keys/version_status.h"
 #include "src/base/json_members.h"
 #include "src/kube/status.h"
@@ -96,6 +97,19 @@ Verdict Active(const KeyObservation& observed, const KeyChoice& choice, Language
   if (!observed.rules.check_addresses) {
     message += Say(language, "; tokens are accepted from any address (--check-addresses=false)",
                    " ; les jetons sont acceptés depuis n'importe quelle adresse (--check-addresses=false)");
+  }
+  if (observed.hides_key) {
+    const std::string entry = fmt::format("{{createdUntil: \"{}\", use: FormerKey}}", FormatTime(key.meta.created));
+    message += Say(
+        language,
+        "; a restore brought an earlier key of this name, whose data does not decrypt yet. An admin of the region must "
+        "add this entry to spec.tenantKeys.returning of the SovereignRegion {}: {}. For several earlier keys, or to "
+        "keep none, see docs/disaster-recovery.md",
+        " ; une restauration a ramené une ancienne clé de ce nom, dont les données ne se déchiffrent pas encore. Un "
+        "administrateur de la région doit ajouter cette entrée à spec.tenantKeys.returning de la SovereignRegion {} : "
+        "{}. Pour plusieurs anciennes clés, ou pour n'en garder aucune, voir docs/disaster-recovery.md",
+        observed.rules.region, entry);
+    return {Verdict::Kind::kReady, "Active", kHidesRestoredKey, std::move(message), stored_key};
   }
   // It still encrypts, so it stays Ready. The reason fails the check local-keys until those versions are back or
   // retired.

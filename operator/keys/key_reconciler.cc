@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <chrono>
 
+#include "operator/api/conditions.h"
 #include "operator/keys/model/key_quota.h"
 #include "operator/keys/model/signatures.h"
 #include "operator/keys/version_status.h"
+#include "src/base/json_members.h"
 #include "src/base/log.h"
 #include "src/kube/status.h"
 
@@ -23,6 +25,16 @@ constexpr std::chrono::minutes kAfterRsaFailure{1};
 // A destruction or the next day makes room. A change of the region's quotas enqueues the key at once.
 constexpr std::chrono::minutes kAboveQuota{1};
 constexpr int kMaxUsesAttempts = 3;
+constexpr std::chrono::milliseconds kAfterRecovery{10};
+
+// Whether the plan changes a condition that was written for the same generation and the same versions.
+bool Contradicts(const KeyPlan& plan, const api::TenantKey& key) {
+  const Json& patch = plan.status_patch;
+  const Json before = api::StatusBefore(key.status_json);
+  const auto latest = MemberCount(before, "latestVersion");
+  return !plan.events.empty() && latest && MemberCount(patch, "latestVersion").value_or(*latest) == *latest &&
+         ValueAt(before, {"observedGeneration"}) == key.meta.generation;
+}
 
 }  // namespace
 
@@ -65,6 +77,9 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
   if (!key) {
     deps_.uses.Written(context.key(), deps_.uses.Due(context.key()).count);
     deps_.resolver.Forget(context.key());
+    if (const auto saved = deps_.states.Get(context.key());
+        saved && deps_.ring.IsDestroyed(context.key(), saved->key_uids.front()))
+      deps_.states.Forget(context.key());
     const std::scoped_lock lock(mutex_);
     failed_.erase(context.key());
     return kube::Outcome::AwaitChange();
@@ -76,8 +91,17 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
   }
   auto observed = Observe(key);
   if (!observed) return Fail(std::move(observed).error());
+  const auto saved = deps_.states.Get(context.key());
+  const auto recovered = Recover(*observed, context);
+  if (!recovered) return Fail(recovered.error());
+  if (*recovered) return kube::Outcome::Requeue(kAfterRecovery);
   const WallTime now = deps_.clock.Now();
   KeyPlan plan = PlanKey(*observed, now);
+  // Another replica may know more: of a grant, or of a restored key. Else the two would rewrite the status in turn.
+  if (observed->ring_loaded && Contradicts(plan, *key)) {
+    if (Status loaded = deps_.ring.LoadNamed(context.key()); !loaded) return Fail(std::move(loaded).error());
+    if (deps_.ring.KeysNamed(context.key()) != observed->stored_keys) return kube::Outcome::Requeue(kAfterRecovery);
+  }
   Result<kube::Outcome> outcome = kube::Outcome::AwaitChange();
   if (plan.make || plan.rotate) {
     const auto creation = Create(key, plan.make ? 0 : plan.versions->latest().version);
@@ -96,7 +120,10 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
         ChooseKeyVersions(*key, observed->stored_keys, observed->region.get(), ReadKeyStatus(*key, deps_.rules.region));
     if (Status kept = deps_.ring.Grant(context.key(), key->meta.uid, choice.All()); !kept && outcome)
       outcome = Fail(std::move(kept).error().While("store the admin's decision in the HSM"));
-    for (const LedgerEntry& entry : deps_.journal.NoteKey(*key, plan.versions->id, observed->stored_keys.size() > 1))
+    const bool by_itself =
+        saved && saved->key_uids.front() == plan.versions->id && FindDecision(*key, observed->region.get()) == nullptr;
+    for (const LedgerEntry& entry : deps_.journal.NoteKey(*key, plan.versions->id, observed->stored_keys.size() > 1,
+                                                          by_itself ? "SameNamespace" : "FormerKey"))
       deps_.record(entry);
   }
   const auto written = WriteStatus(*observed, std::move(plan), context.stop());
@@ -143,6 +170,7 @@ Result<KeyObservation> KeyReconciler::Observe(const api::TenantKeyPtr& key) {
   observed.rules = deps_.rules;
   observed.region = deps_.facts.OwnRegion();
   observed.ring_loaded = deps_.ring.loaded();
+  observed.hides_key = SaysItHidesKey(*key);
   observed.uses = deps_.uses.Due(key->meta.key);
   if (!observed.ring_loaded) return observed;
   const auto choice = deps_.resolver.Resolve(key);

@@ -15,6 +15,7 @@
 #include "operator/keys/key_journal.h"
 #include "operator/keys/key_plan.h"
 #include "operator/keys/key_resolver.h"
+#include "operator/keys/key_states.h"
 #include "operator/keys/ledger/ledger.h"
 #include "operator/keys/model/key_ring.h"
 #include "operator/keys/model/use_counts.h"
@@ -34,6 +35,7 @@ struct KeyReconcilerDeps {
   KeyResolver& resolver;
   VersionCreator& creator;
   KeyJournal& journal;
+  KeyStates& states;
   UseCounts& uses;
   kube::Api& api;
   kube::EventRecorder& events;
@@ -66,6 +68,11 @@ class KeyReconciler {
 
   Result<kube::Outcome> ReconcileKey(kube::ReconcileContext& context);
   Result<KeyObservation> Observe(const api::TenantKeyPtr& key);
+  // These are in key_recovery.cc. Recover returns whether it has changed the TenantKey or its keys.
+  Result<bool> Recover(KeyObservation& observed, kube::ReconcileContext& context);
+  Result<bool> IsInSameNamespace(const api::TenantKey& key, const KeyState& saved, const std::stop_token& stop);
+  Status RestoreSpec(const api::TenantKey& stricter, kube::ReconcileContext& context);
+  void SaveState(const KeyInCluster& now);
   Status NoteDeletion(const kube::ObjectKey& name, const api::TenantKey* key);
   Result<Creation> Create(const api::TenantKeyPtr& key, std::int64_t latest);
   // The new resourceVersion, if something was written.
@@ -84,6 +91,8 @@ class KeyReconciler {
   std::map<kube::ObjectKey, Failure> failed_;                          // of RSA keys; guarded by mutex_
   std::map<kube::ObjectKey, std::vector<api::TenantKeyPtr>> deleted_;  // their last states; guarded by mutex_
 };
+
+bool SaysItHidesKey(const api::TenantKey& key);  // in its status
 
 // The record of a version that no client asked this process for.
 LedgerEntry VersionRecord(const std::string& event, const KeyLabel& label);

@@ -21,6 +21,7 @@
 #include "operator/keys/auth/login_reviewer.h"
 #include "operator/keys/auth/sealed_sessions.h"
 #include "operator/keys/key_resolver.h"
+#include "operator/keys/key_states.h"
 #include "operator/keys/ledger/ledger.h"
 #include "operator/keys/model/fair_queue.h"
 #include "operator/keys/model/key_ring.h"
@@ -60,6 +61,7 @@ struct KeyServiceOptions {
   std::function<Status()> knows_destructions = [] { return Status(); };  // see DestructionController::CheckSynced
   std::function<Status()> has_all_stores = [] { return Status(); };      // see KeyStores::CheckComplete
   std::function<Status()> may_serve = [] { return Status(); };           // see CheckReplicaToken
+  const KeyStates* states = nullptr;                                     // outlives the service
 };
 
 // Metrics: rempart_keys_uses_total{operation}, rempart_keys_refusals_total{reason}, rempart_keys_failures_total,

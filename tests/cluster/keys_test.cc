@@ -245,21 +245,10 @@ TEST_F(KeysTest, AKeyOutlivesTheServiceAndItsTenantKey) {
   };
   EXPECT_EQ(decrypt(), 200);
 
-  // A recreated TenantKey waits until the region confirms that it is the same key.
+  // A TenantKey that is recreated in the same namespace gets its key back.
   ASSERT_TRUE(cluster().Delete(api::kTenantKeys, {ns_, "payments"}));
   ASSERT_TRUE(cluster().Await(api::kTenantKeys, {ns_, "payments"}, [](const Json& key) { return key.is_null(); }));
   MakeKey("payments", {{{"serviceAccount", "default"}}});
-  const auto waits = AwaitKey("payments", "False", "NameUsedBefore");
-  ASSERT_TRUE(waits) << service_->Output();
-  EXPECT_EQ(decrypt(), 403);
-  const Json same = {{"spec",
-                      {{"tenantKeys",
-                        {{"returning",
-                          {{{"namespace", ns_},
-                            {"name", "payments"},
-                            {"createdUntil", (*waits)["metadata"]["creationTimestamp"]},
-                            {"use", "FormerKey"}}}}}}}}};
-  ASSERT_TRUE(cluster().MergePatch(api::kRegions, {"", region_}, same));
   ASSERT_TRUE(AwaitKey("payments", "True", "Active")) << service_->Output();
   EXPECT_EQ(decrypt(), 200);
 }

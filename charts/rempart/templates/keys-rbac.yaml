@@ -34,10 +34,10 @@ rules:
 - apiGroups: [rempart.dev]
   resources: [tenantkeys/status, keydestructions/status]
   verbs: [patch]
-# To read what another replica has just written.
+# To read what another replica has just written, and to disable versions again that a restore has enabled.
 - apiGroups: [rempart.dev]
   resources: [tenantkeys]
-  verbs: [get]
+  verbs: [get, patch]
 {{- if or (.root).uri .formerRoots }}
 - apiGroups: [rempart.dev]
   resources: [wrappedkeys]

@@ -18,6 +18,16 @@ std::vector<std::string> CellsOf(const Json& object, std::initializer_list<const
   return cells;
 }
 
+// `tense`: "would end", or "have ended".
+std::string DescribeLogins(const Json& store, const char* tense) {
+  std::string pods;
+  for (const Json& pod : ValueAt(store, {"logins"})) pods += "  " + Printable(TextView(pod), 400) + "\n";
+  if (pods.empty()) return pods;
+  return fmt::format(
+      "\nWithout {}, the logins of these pods {}. Restart those that do not log in again by themselves:\n{}",
+      Printable(MemberText(store, "name"), 256), tense, pods);
+}
+
 std::string StoresTable(const Json& stores) {
   std::vector<std::vector<std::string>> rows{{"STORE", "PROTECTION", "VERSIONS", "STATUS"}};
   std::string details;
@@ -31,9 +41,13 @@ std::string StoresTable(const Json& stores) {
       row.emplace_back(row.front() == "current" ? "gets new versions" : "not needed");
     } else {
       row.emplace_back("needed");
-      details += fmt::format("\nOnly {} has these versions. Rotate, rewrap and retire them:\n", row.front());
+      details += fmt::format("\nOnly {} has these versions. {}:\n", row.front(),
+                             ValueAt(store, {"rootKeyMissing"}) == true
+                                 ? "To use them, set their root key in keys.root or keys.formerRoots"
+                                 : "Rotate, rewrap and retire them");
       for (const Json& key : needed) details += "  " + Printable(TextView(key), 400) + "\n";
     }
+    details += DescribeLogins(store, "would end");
   }
   return AlignedTable(rows) + details;
 }
@@ -84,13 +98,18 @@ CommandResult ShowKeyStores(const KeyArguments& arguments, const KeyCommandDeps&
 CommandResult RemoveKeyStore(const KeyArguments& arguments, const KeyCommandDeps& deps) {
   KeyServiceClient client(arguments.service, deps);
   if (arguments.dry_run) return PreviewRemoval(arguments, client);
+  ReplicaEndpoint endpoint = client.First();
+  const Json before = client.CallJson(endpoint, "stores", Json::object()).value_or(Json());
+  std::string notes = "A copy stays on its volume until you run: kubectl rempart key backup --replaced --out DIR\n";
+  for (const Json& store : ValueAt(before, {"stores"})) {
+    if (MemberText(store, "name") != arguments.store) continue;
+    if (ValueAt(store, {"rootKeyMissing"}) == true) notes.clear();
+    notes += DescribeLogins(store, "have ended");
+  }
   const auto answer =
       client.Call(client.First(), "remove-store", {{"name", arguments.store}, {"force", arguments.force}});
   if (!answer) return Unusable(answer.error().message);
-  return {
-      fmt::format("The store {} is removed, and the key service restarts now.\n"
-                  "A copy stays on its volume until you run: kubectl rempart key backup --replaced --out DIR\n",
-                  arguments.store)};
+  return {fmt::format("The store {} is removed, and the key service restarts now.\n{}", arguments.store, notes)};
 }
 
 }  // namespace rempart::cli

@@ -35,9 +35,14 @@ void WriteKeys(const std::vector<const checks::KeyFacts*>& keys, ReportPage& pag
     rows.push_back(
         {key->ns + "/" + key->name, key->algorithm, key->state, fmt::format("{}", key->uses), key->in_software});
   if (rows.empty()) return;
-  page.Section(std::ranges::any_of(keys, &checks::KeyFacts::wrapped)
-                   ? page.Say("Keys, wrapped by a root key", "Clés, enveloppées par une clé racine")
-                   : page.Say("Keys in the region's HSM", "Clés, détenues dans le HSM de la région"));
+  const auto is_in_software = [](const checks::KeyFacts* key) { return !key->in_software.empty(); };
+  if (std::ranges::any_of(keys, &checks::KeyFacts::wrapped))
+    page.Section(page.Say("Keys, wrapped by a root key", "Clés, enveloppées par une clé racine"));
+  else if (std::ranges::any_of(keys, is_in_software))
+    page.Section(
+        page.Say("Keys, with versions in software (SoftHSM)", "Clés, dont des versions logicielles (SoftHSM)"));
+  else
+    page.Section(page.Say("Keys in the region's HSM", "Clés, détenues dans le HSM de la région"));
   page.Table({page.Say("Key", "Clé"), page.Say("Algorithm", "Algorithme"), page.Say("State", "État"),
               page.Say("Uses", "Utilisations"), page.Say("Versions in software", "Versions logicielles")},
              rows);

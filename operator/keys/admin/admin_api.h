@@ -41,6 +41,10 @@ struct AdminDeps {
   std::function<std::optional<WallTime>(const std::string& ns)> namespace_created;  // nothing: no such namespace
   std::function<std::vector<int>()> replicas;                                       // ordinals; may be empty
   std::function<void()> restart;  // asks the service to stop and start again; returns at once
+  // The pods that have used a session token which ends with this former store, as NAMESPACE/NAME.
+  std::function<std::vector<std::string>(const std::string& store)> logins = [](const std::string&) {
+    return std::vector<std::string>();
+  };
 };
 
 // Owned by the application, and outlives the HTTPS server. Thread-safe.

@@ -84,12 +84,23 @@ std::set<std::string> LabelsAddedTo(const std::set<std::string>& present, std::s
 
 std::vector<std::string> VersionsOnlyIn(const std::string& name, const std::vector<StoreContent>& stores,
                                         const ExpectedKeys& expected) {
-  std::set<std::string> own, spared = expected.retired;
+  std::set<std::string> own, spared;
   for (const StoreContent& store : stores) {
     if (store.name == name && !store.labels) return {"possibly any key: " + store.labels.error().message};
     if (store.labels) (store.name == name ? own : spared).insert(store.labels->begin(), store.labels->end());
   }
+  std::erase_if(own, [&](const std::string& text) {
+    const auto min_version = expected.min_versions.find(KeyIdOf(text));
+    return min_version != expected.min_versions.end() &&
+           ReadKeyLabel(text).value_or(KeyLabel()).version < min_version->second;
+  });
   return KeysMissingFrom({}, {.labels = LabelsAddedTo(spared, std::move(own), expected)});
+}
+
+std::vector<std::string> VersionsOnlyInCopies(const StoreContent& copies, std::vector<StoreContent> stores,
+                                              const ExpectedKeys& expected) {
+  stores.push_back(copies);
+  return VersionsOnlyIn(copies.name, stores, expected);
 }
 
 }  // namespace rempart::keys

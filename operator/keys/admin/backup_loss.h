@@ -1,6 +1,8 @@
 // Decides whether a backup lacks keys, and whether replacing one backup with another would lose keys. Pure; any thread.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -13,13 +15,13 @@ namespace rempart::keys {
 
 // The keys that a complete backup has, as far as the key service knows.
 struct ExpectedKeys {
-  std::vector<NeededVersions> needed;  // by TenantKeys
-  std::set<std::string> labels;        // in the HSM, also of deleted TenantKeys
-  std::set<std::string> destroyed;     // labels; those keys are not expected
-  std::string problem;                 // why more may be expected; "" if this is all
-  std::set<std::string> retired{};     // labels below their TenantKey's minVersion
-  std::set<std::string> unused{};      // labels of keys that no TenantKey has
-  bool has_grants = false;             // a TenantKey uses a former key; see KeyRing::Grant
+  std::vector<NeededVersions> needed;                  // by TenantKeys
+  std::set<std::string> labels;                        // in the HSM, also of deleted TenantKeys
+  std::set<std::string> destroyed;                     // labels; those keys are not expected
+  std::string problem;                                 // why more may be expected; "" if this is all
+  std::set<std::string> unused{};                      // labels of keys that no TenantKey has
+  bool has_grants = false;                             // a TenantKey uses a former key; see KeyRing::Grant
+  std::map<std::string, std::int64_t> min_versions{};  // of the TenantKeys, by KeyIdOf
 };
 
 // These two describe keys for people, in at most 51 lines. `labels`: the versions that work in a backup.
@@ -37,5 +39,8 @@ std::set<std::string> LabelsAddedTo(const std::set<std::string>& present, std::s
 // Describes the versions that would stop working without the store `name`, in at most 51 lines.
 std::vector<std::string> VersionsOnlyIn(const std::string& name, const std::vector<StoreContent>& stores,
                                         const ExpectedKeys& expected);
+// The same for one of StoreAccess::Copies.
+std::vector<std::string> VersionsOnlyInCopies(const StoreContent& copies, std::vector<StoreContent> stores,
+                                              const ExpectedKeys& expected);
 
 }  // namespace rempart::keys

@@ -167,9 +167,18 @@ Result<BackupReport> BackupService::Undo(bool force, const Progress& progress) {
 
 Status BackupService::RemoveStore(const std::string& name, bool force, const Progress& progress) {
   const std::scoped_lock lock(mutex_);
+  for (const StoreContent& copies : deps_.stores.Copies())
+    if (copies.name == name) return RemoveCopies(copies, force, progress);
   const Status removed = RemoveStores({name}, force, progress);
   // An undo must not take this store for the token that a restore replaced.
   return removed ? WriteFile(options_.state_dir + kLastRestoreFile, "[]") : removed;
+}
+
+Status BackupService::RemoveCopies(const StoreContent& copies, bool force, const Progress& progress) {
+  const auto needed = VersionsOnlyInCopies(copies, ReadStores(progress), deps_.expected_keys());
+  if (force || needed.empty()) return deps_.stores.RemoveCopies(copies.name);
+  return Fail(Error::Conflict("no store has these keys: " + NameSome(needed) +
+                              ". Add their root key to keys.formerRoots; or add --force to lose them"));
 }
 
 Status BackupService::RemoveStores(const std::vector<std::string>& names, bool force, const Progress& progress) {

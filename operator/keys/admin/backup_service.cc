@@ -144,7 +144,12 @@ Status BackupService::NoteSaved(const std::string& sha256) {
   const auto found = std::ranges::find(taken_, sha256, [](const auto& one) { return one.first; });
   if (found == taken_.end())
     return Fail(Error::Conflict("sha256: this key service process has not created a backup with this checksum"));
-  return AddToLabelFile(options_.state_dir + kBackedUpKeysFile, found->second);
+  return NoteBackedUp(found->second);
+}
+
+Status BackupService::NoteBackedUp(const std::set<std::string>& labels) const {
+  Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, labels);
+  return noted ? deps_.stores.ShareBackup(labels) : noted;
 }
 
 // Returns the whole file after its last piece.
@@ -190,7 +195,9 @@ BackupReport BackupService::Examine(std::string_view bytes, const TokenBackup& b
   elsewhere.insert(opened.labels.begin(), opened.labels.end());
   BackupReport report{crypto::Sha256Hex(bytes), backup.created, opened.labels, KeysMissingFrom(elsewhere, expected),
                       DestroyedKeysIn(opened.labels, expected)};
-  std::ranges::copy(opened.problems, std::back_inserter(report.missing));
+  // `expected` has the inventory, so it shows whether a store that does not open has any key of its own.
+  if (!backup.inventory || !report.missing.empty())
+    std::ranges::copy(opened.problems, std::back_inserter(report.missing));
   // In a new cluster, no TenantKey shows what is needed yet.
   for (const std::string& text : backup.missing | std::views::take(kMaxReportedFromBackup)) {
     if (std::ranges::find(report.missing, text) == report.missing.end())
@@ -207,8 +214,7 @@ Result<std::optional<BackupReport>> BackupService::Verify(const BackupPiece& pie
   const auto backup = Decode(**bytes);
   const auto opened = backup ? Open(*backup, progress) : Fail(backup.error());
   if (!opened) return Fail(opened.error());
-  if (Status noted = AddToLabelFile(options_.state_dir + kBackedUpKeysFile, opened->labels); !noted)
-    return Fail(std::move(noted).error());
+  if (Status noted = NoteBackedUp(opened->labels); !noted) return Fail(std::move(noted).error());
   return Examine(**bytes, *backup, *opened, LabelsInVendorHsms(ReadStores(progress)), ExpectedWith(*backup));
 }
 
@@ -216,14 +222,18 @@ Json BackupService::DescribeStores(const Progress& progress) const {
   const auto stores = ReadStores(progress);
   const ExpectedKeys expected = deps_.expected_keys();
   Json list = Json::array(), unused = Json::array();
-  for (const StoreContent& store : stores) {
-    list.push_back({{"name", store.name.empty() ? "current" : store.name},
-                    {"protection", store.protection},
-                    {"versions", store.labels ? store.labels->size() : 0},
-                    {"problem", store.labels ? "" : store.labels.error().message},
-                    {"neededFor",
-                     store.name.empty() ? std::vector<std::string>() : VersionsOnlyIn(store.name, stores, expected)}});
-  }
+  const auto describe = [&](const StoreContent& store, const std::vector<std::string>& needed_for) -> Json& {
+    return list.emplace_back(Json{{"name", store.name.empty() ? "current" : store.name},
+                                  {"protection", store.protection},
+                                  {"versions", store.labels ? store.labels->size() : 0},
+                                  {"problem", store.labels ? "" : store.labels.error().message},
+                                  {"neededFor", needed_for}});
+  };
+  describe(stores.front(), {});
+  for (const StoreContent& store : stores | std::views::drop(1))
+    describe(store, VersionsOnlyIn(store.name, stores, expected))["logins"] = deps_.logins(store.name);
+  for (const StoreContent& copies : deps_.stores.Copies())
+    describe(copies, VersionsOnlyInCopies(copies, stores, expected))["rootKeyMissing"] = true;
   std::map<std::string, std::vector<KeyLabel>> by_key;
   for (const std::string& text : expected.unused)
     if (auto label = ReadKeyLabel(text)) by_key[KeyIdOf(text)].push_back(*std::move(label));

@@ -94,6 +94,7 @@ class BackupService {
   Result<TokenBackup> ReadTokens(const std::vector<StoreContent>& stores, const Progress& progress) const;
   Result<OpenedBackup> Open(const TokenBackup& backup, const Progress& progress) const;
   Result<std::optional<std::string>> Receive(const BackupPiece& piece);
+  Status NoteBackedUp(const std::set<std::string>& labels) const;
   Result<TokenBackup> Decode(std::string_view bytes) const;
   ExpectedKeys ExpectedWith(const TokenBackup& backup) const;
   // `elsewhere`: labels that the backup need not have.
@@ -106,6 +107,7 @@ class BackupService {
                              const Progress& progress);
   Result<bool> ShouldReplace(const StoreContent& current, const OpenedToken& with, bool force) const;
   Status RemoveStores(const std::vector<std::string>& names, bool force, const Progress& progress);
+  Status RemoveCopies(const StoreContent& copies, bool force, const Progress& progress);
   Status CheckKeepable() const;
 
   const AdminDeps& deps_;

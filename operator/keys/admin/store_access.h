@@ -28,6 +28,11 @@ class StoreAccess {
   virtual Result<std::vector<TokenBackup>> ExportWrapped() = 0;
   // Creates these tenants' keys of a wrapped store's backup.
   virtual Status ImportWrapped(const TokenBackup& backup, std::set<std::string> labels) = 0;
+  // Keys on the volume that cannot be used, because their root key is not configured. Contents leaves them out.
+  virtual std::vector<StoreContent> Copies() { return {}; }
+  virtual Status RemoveCopies(const std::string& /*name*/) { return {}; }
+  // Tells replica 0, which tracks the backups, that one has these labels.
+  virtual Status ShareBackup(const std::set<std::string>& /*labels*/) { return {}; }
 };
 
 }  // namespace rempart::keys

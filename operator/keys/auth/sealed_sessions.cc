@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "operator/keys/auth/session_token.h"
@@ -105,6 +106,16 @@ Result<SessionPtr> SealedSessions::Unseal(std::string_view token, const std::str
   auto session = std::make_shared<const Session>(*std::move(unpacked));
   cache_.Put(session);
   return session;
+}
+
+std::vector<std::string> SealedSessions::PodsDependingOn(const std::string& store) const {
+  constexpr std::size_t kMaxPods = 100;
+  std::set<std::string> pods;
+  for (const SessionPtr& session : cache_.All())
+    if (const auto parts = ParseSessionToken(session->token);
+        parts && pods.size() < kMaxPods && hsm_.PlaceOf(keys_.Label(parts->key_id)).former_store == store)
+      pods.insert(session->ns + "/" + session->pod);
+  return {pods.begin(), pods.end()};
 }
 
 Status SealedSessions::Revoke(const Session& session) {

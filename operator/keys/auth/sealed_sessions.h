@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "operator/keys/auth/login_keys.h"
 #include "operator/keys/auth/revocations.h"
@@ -46,6 +47,8 @@ class SealedSessions {
   void EndPod(const std::string& pod_uid) { cache_.RemovePod(pod_uid); }
   // Sessions in this replica's cache.
   std::size_t size() const { return cache_.size(); }
+  // Up to 100 pods whose cached sessions have their login key only in this former store, as NAMESPACE/NAME.
+  std::vector<std::string> PodsDependingOn(const std::string& store) const;
 
  private:
   Result<std::string> Seal(std::string_view plaintext);

@@ -54,6 +54,14 @@ void SessionCache::RemoveExpired(WallTime time) {
   for (const Id id : expired) Erase(id);
 }
 
+std::vector<SessionPtr> SessionCache::All() const {
+  const std::scoped_lock lock(mutex_);
+  std::vector<SessionPtr> all;
+  all.reserve(entries_.size());
+  for (const auto& [id, entry] : entries_) all.push_back(entry.session);
+  return all;
+}
+
 std::size_t SessionCache::size() const {
   const std::scoped_lock lock(mutex_);
   return entries_.size();

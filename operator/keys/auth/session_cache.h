@@ -35,6 +35,7 @@ class SessionCache {
   // Removes the sessions that expire at `time` or before.
   void RemoveExpired(WallTime time);
   std::size_t size() const;
+  std::vector<SessionPtr> All() const;
 
  private:
   // A token's hash. Tokens themselves are compared in constant time.

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <string_view>
 #include <utility>
 
 #include "operator/keys/ledger/ledger_line.h"
+#include "src/base/log.h"
 #include "src/base/parse_number.h"
 #include "src/crypto/digest.h"
 
@@ -14,6 +16,16 @@ namespace rempart::keys {
 namespace {
 
 constexpr std::string_view kStagedMarker = "staged-";
+// As milliseconds, the years 2001 and 2255. Earlier releases counted from 1.
+constexpr std::uint64_t kFirstTime = 1'000'000'000'000, kLastTime = 9'000'000'000'000;
+
+std::uint64_t SequenceAt(WallTime time) {
+  return std::max<std::int64_t>(std::chrono::ceil<std::chrono::milliseconds>(time.time_since_epoch()).count(), 0);
+}
+
+WallTime TimeOfSequence(std::uint64_t sequence) {
+  return sequence < kFirstTime ? WallTime() : WallTime(std::chrono::milliseconds(std::min(sequence, kLastTime)));
+}
 
 bool TakeLabelText(std::string_view& rest, std::string_view text) {
   if (!rest.starts_with(text)) return false;
@@ -43,21 +55,24 @@ Status HsmAnchor::Save(const Anchor& anchor) {
 }
 
 Status HsmAnchor::WriteMarker(const Anchor& anchor) {
-  const std::uint64_t sequence = markers_.empty() ? 1 : markers_.back().sequence + 1;
+  const std::uint64_t sequence =
+      std::max(markers_.empty() ? 1 : markers_.back().sequence + 1, SequenceAt(anchor.saved));
   std::string label =
       fmt::format("{}{}/{}/{}", prefix_, sequence, anchor.closed ? "closed" : "open", ToText(anchor.head));
   known_ = false;  // a call that fails may have had its effect
   bool reuse = markers_.size() >= 2;
-  Result<std::string> from = reuse ? Result<std::string>(markers_.front().label) : StageMarker();
+  const auto older = markers_.end() - std::min<std::ptrdiff_t>(std::ssize(markers_), 2);
+  Result<std::string> from = reuse ? Result<std::string>(older->label) : StageMarker();
   // Only SoftHSM can lose a key during a rename, and it never reports that it is full.
   if (!from && from.error().reason == pkcs11::kHsmFull && !markers_.empty()) {
     reuse = true;
-    from = markers_.front().label;
+    from = older->label;
   }
   if (!from) return Fail(from.error());
   if (auto renamed = token_.Rename(*from, label); !renamed) return renamed;
-  if (reuse) markers_.erase(markers_.begin());
+  if (reuse) markers_.erase(older);
   markers_.push_back({sequence, anchor, std::move(label)});
+  markers_.back().anchor.saved = TimeOfSequence(sequence);
   known_ = true;
   return {};
 }
@@ -75,6 +90,9 @@ Status HsmAnchor::FindMarkers() {
     }
   }
   std::ranges::sort(markers_, {}, &Marker::sequence);
+  if (markers_.size() > 2)
+    log::Info("keeping an older anchor of the ledger, which a restore brought",
+              {{"anchor", ToText(markers_[markers_.size() - 3].anchor.head)}});
   known_ = true;
   return {};
 }
@@ -85,6 +103,7 @@ std::optional<HsmAnchor::Marker> HsmAnchor::ReadMarker(const std::string& label)
   const auto sequence = ConsumeNumber<std::uint64_t>(rest);
   if (!sequence) return std::nullopt;
   marker.sequence = *sequence;
+  marker.anchor.saved = TimeOfSequence(*sequence);
   marker.anchor.closed = TakeLabelText(rest, "/closed/");
   if (!marker.anchor.closed && !TakeLabelText(rest, "/open/")) return std::nullopt;
   const auto number = ConsumeNumber<std::uint64_t>(rest);
@@ -100,7 +119,7 @@ Result<std::string> HsmAnchor::StageMarker() {
   // As long as an anchor's label can get, and with as many segments. An HSM that needs further objects for the short
   // form of such a label creates them now, and not when the numbers have grown and it may be full.
   const std::string digits = crypto::Sha256Hex(*random);
-  std::string label = fmt::format("{}{}{}/0/{}", prefix_, kStagedMarker, digits.substr(0, 20), digits);
+  std::string label = fmt::format("{}{}{}/0/{}", prefix_, kStagedMarker, digits.substr(0, 26), digits);
   if (auto staged = token_.Stage(label, pkcs11::KeyType::kAes256); !staged) return Fail(std::move(staged).error());
   return label;
 }

@@ -3,6 +3,9 @@
 // first save creates both markers, so that later ones work on a full HSM.
 //
 //   rempart-anchor/REGION/REPLICA/SEQUENCE/open|closed/NUMBER:HASH
+//
+// SEQUENCE grows with each save, and is at least the time in milliseconds. So the markers of a lost cluster, which a
+// restore tool adds to a new one, are the older ones. They are left alone.
 #pragma once
 
 #include <cstdint>

@@ -108,6 +108,7 @@ Status KeyStores::Destroy(const std::string& label) {
     if (!there && there.error().kind != ErrorKind::kNotFound) return StoreUnavailable(store.name, there.error());
     if (there) gone = {};
   }
+  if (Status erased = erase_copies_ ? erase_copies_(label) : Status(); !erased) return erased;
   const std::scoped_lock lock(mutex_);
   routes_.erase(label);
   return gone;

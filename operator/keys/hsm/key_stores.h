@@ -36,7 +36,11 @@ struct StoreContent {
 // own keys: List and Has skip it, so ask CheckComplete before you conclude that a key does not exist.
 class KeyStores final : public pkcs11::Token {
  public:
-  KeyStores(pkcs11::Token& current, Clock& clock) : current_(current), clock_(clock) {}
+  // Deletes what else the replica has of a key that is being destroyed.
+  using EraseCopies = std::function<Status(const std::string& label)>;
+
+  KeyStores(pkcs11::Token& current, Clock& clock, EraseCopies erase_copies = {})
+      : current_(current), clock_(clock), erase_copies_(std::move(erase_copies)) {}
 
   // These two are for one thread at a time. Call Keep every few seconds: it opens former stores, and probes them.
   void Add(FormerStore store);
@@ -76,6 +80,7 @@ class KeyStores final : public pkcs11::Token {
 
   pkcs11::Token& current_;
   Clock& clock_;
+  const EraseCopies erase_copies_;
   MonoTime next_open_{};  // for Keep alone
   std::atomic<bool> has_former_ = false;
   std::shared_mutex freezing_;  // held shared during a Rename

@@ -136,8 +136,9 @@ class GroupLedger final : public Ledger {
     return CheckStalled();
   }
 
-  Status SaveAnchor(const Anchor& anchor) {
+  Status SaveAnchor(Anchor anchor) {
     if (!options_.anchor) return {};
+    anchor.saved = clock_.Now();
     if (auto saved = options_.anchor->Save(anchor); !saved)
       return Fail(std::move(saved).error().While("save the ledger's anchor"));
     anchored_ = anchor.head.number;
@@ -315,19 +316,26 @@ Result<std::unique_ptr<Ledger>> OpenLedger(std::unique_ptr<LedgerFolder> folder,
   auto end = FindLedgerEnd(*folder);
   if (!end) return Fail(std::move(end).error());
   const bool is_signed = end->is_signed;
-  Result<std::uint64_t> unsigned_records = 0;
+  std::uint64_t unsigned_records = 0;
   if (options.anchor) {
     auto anchor = options.anchor->Load();
     if (!anchor) return Fail(std::move(anchor).error().While("load the ledger's anchor"));
-    unsigned_records = TraceLedger(*folder, {end->number, std::string(View(end->hash))}, *anchor, options.verify);
-    if (!unsigned_records) return Fail(std::move(unsigned_records).error());
+    const auto trace = TraceLedger(*folder, {end->number, std::string(View(end->hash))}, *anchor, options.verify);
+    if (!trace) return Fail(trace.error());
+    unsigned_records = trace->unsigned_records;
+    if (trace->anchor_is_outdated && options.start) {
+      options.start->reason = "AnchorRestored";
+      options.start->former = ToText(anchor->value_or(Anchor()).head);
+      log::Warn("the ledger's anchor is older than its last checkpoint, as after a restore",
+                {{"anchor", options.start->former}});
+    }
   }
   if (!end->torn.empty()) {
     log::Warn("truncated the ledger's incomplete last record; no client got a response for it",
               {{"record", end->number + 1}, {"bytes", end->torn.size()}, {"folder", folder->path()}});
   }
   auto ledger = std::make_unique<GroupLedger>(std::move(folder), *std::move(end), std::move(options), clock, metrics);
-  if (auto started = ledger->Start(is_signed, *unsigned_records); !started) return Fail(std::move(started).error());
+  if (auto started = ledger->Start(is_signed, unsigned_records); !started) return Fail(std::move(started).error());
   return ledger;
 }
 

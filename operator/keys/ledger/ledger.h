@@ -34,10 +34,12 @@ struct LedgerEntry {
   std::int64_t count = 0;                                   // items of a batch
   std::uint64_t unsigned_records = 0;                       // "start": found after the last checkpoint
   std::vector<int> replicas;                                // "start", "replicas": their ordinals
-  std::string former;                                       // "new-ledger": NUMBER:HASH of the ledger before
+  std::string former;                                       // "new-ledger", "start": NUMBER:HASH of an anchor
 };
 
 class AnchorStore;
+// Returns when a checkpoint record was signed, if the service's own ledger key did that.
+using CheckpointVerifier = std::function<Result<WallTime>(std::string_view line)>;
 
 // A write that takes longer counts as a stalled disk.
 inline constexpr std::chrono::seconds kLedgerStall{3};
@@ -54,9 +56,9 @@ struct LedgerOptions {
   std::string key_id;  // SHA-256 of the public key, as crypto::PublicKey::id()
   // Both or neither. With them, only a ledger that leads to the anchor is continued: see ledger_anchor.h.
   std::shared_ptr<AnchorStore> anchor;
-  std::function<Status(std::string_view line)> verify;  // OK if the key behind `sign` signed this checkpoint record
-  int replica = 0;                                      // whose ledger this is
-  std::vector<int> replicas;                            // all of the region, ascending
+  CheckpointVerifier verify;
+  int replica = 0;            // whose ledger this is
+  std::vector<int> replicas;  // all of the region, ascending
   // Written by Open before anything is signed, with `unsigned_records` and `replicas` filled in.
   std::optional<LedgerEntry> start;
   std::string endorsements{};  // a JSON list for each checkpoint, or ""; see ledger_endorsement.h

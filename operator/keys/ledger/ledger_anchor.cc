@@ -60,10 +60,8 @@ Result<Trace> TraceBack(LedgerFolder& folder, const std::optional<Anchor>& ancho
   return trace;
 }
 
-}  // namespace
-
-Result<std::uint64_t> TraceLedger(LedgerFolder& folder, const LedgerHead& end, const std::optional<Anchor>& anchor,
-                                  const std::function<Status(std::string_view line)>& verify) {
+Result<std::uint64_t> FollowAnchor(LedgerFolder& folder, const LedgerHead& end, const std::optional<Anchor>& anchor,
+                                   const CheckpointVerifier& verify) {
   const auto refuse = [&](const std::string& why) { return Fail(RefusedLedger(folder.path() + ": " + why)); };
   const std::uint64_t anchored = anchor ? anchor->head.number : 0;
   if (end.number < anchored) {
@@ -81,13 +79,33 @@ Result<std::uint64_t> TraceLedger(LedgerFolder& folder, const LedgerHead& end, c
   // A version without anchors may have run meanwhile. Its signature shows that, and nobody else can create one.
   const bool signed_later = !trace->checkpoint.empty() && trace->signed_to > anchored;
   if (signed_later) {
-    if (const Status ours = verify(trace->checkpoint); !ours)
+    if (const auto ours = verify(trace->checkpoint); !ours)
       return refuse("the last checkpoint is not from this HSM's ledger key: it " + ours.error().message);
   } else if (anchor && anchor->closed && end.number > anchored) {
     return refuse(fmt::format("the service stopped after record {}, but the ledger continues to record {}", anchored,
                               end.number));
   }
   return trace->not_signed;
+}
+
+// An anchor without a time can only be told to be older if its segment is no longer a plain file.
+bool IsOutdated(const Anchor& anchor, WallTime signed_at, LedgerFolder& folder) {
+  if (anchor.saved != WallTime{}) return signed_at > anchor.saved;
+  const auto segments = SegmentsAmong(folder.List().value_or(std::vector<std::string>()));
+  return !segments.empty() && segments.front().first > anchor.head.number + 1;
+}
+
+}  // namespace
+
+Result<LedgerTrace> TraceLedger(LedgerFolder& folder, const LedgerHead& end, const std::optional<Anchor>& anchor,
+                                const CheckpointVerifier& verify) {
+  const auto followed = FollowAnchor(folder, end, anchor, verify);
+  if (followed) return LedgerTrace{*followed};
+  if (!anchor || followed.error().reason != kLedgerRefused) return Fail(followed.error());
+  const auto last = TraceBack(folder, std::nullopt);
+  const auto signed_at = last && last->reached ? verify(last->checkpoint) : Fail(followed.error());
+  if (!signed_at || !IsOutdated(*anchor, *signed_at, folder)) return Fail(followed.error());
+  return LedgerTrace{last->not_signed, true};
 }
 
 }  // namespace rempart::keys

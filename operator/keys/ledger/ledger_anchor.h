@@ -3,9 +3,7 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
-#include <string_view>
 
 #include "operator/keys/ledger/ledger.h"
 #include "operator/keys/ledger/ledger_folder.h"
@@ -16,6 +14,7 @@ namespace rempart::keys {
 struct Anchor {
   LedgerHead head;      // number 0 and 64 zeros before the first record
   bool closed = false;  // the service stopped cleanly, and wrote nothing after `head`
+  WallTime saved{};     // never before that of an earlier anchor; the epoch if an earlier release saved it
 };
 
 // Shared by the ledger and whoever opens it. One thread at a time.
@@ -27,11 +26,16 @@ class AnchorStore {
   virtual Status Save(const Anchor& anchor) = 0;
 };
 
+struct LedgerTrace {
+  std::uint64_t unsigned_records = 0;  // after the last checkpoint
+  bool anchor_is_outdated = false;     // the records do not lead from it, because its store was restored
+};
+
 // Checks that the folder's records lead without a gap from the anchor to `end`, the last whole record. Without an
-// anchor, as after an upgrade, the last checkpoint takes its place. `verify` is LedgerOptions::verify. Returns the
-// number of records after the last checkpoint. Changes nothing. Errors: kInvalid with the reason kLedgerRefused; those
-// of the folder.
-Result<std::uint64_t> TraceLedger(LedgerFolder& folder, const LedgerHead& end, const std::optional<Anchor>& anchor,
-                                  const std::function<Status(std::string_view line)>& verify);
+// anchor, as after an upgrade, the last checkpoint takes its place. So does a checkpoint that was signed after the
+// anchor was saved: each checkpoint is anchored, so the anchor's store has gone back in time. `verify` is
+// LedgerOptions::verify. Changes nothing. Errors: kInvalid with the reason kLedgerRefused; those of the folder.
+Result<LedgerTrace> TraceLedger(LedgerFolder& folder, const LedgerHead& end, const std::optional<Anchor>& anchor,
+                                const CheckpointVerifier& verify);
 
 }  // namespace rempart::keys

@@ -114,7 +114,7 @@ class Starter {
     const auto prepared =
         Ledger::Open({.folder = prepared_, .replica = options_.replica, .start = first}, clock_, metrics_);
     if (!prepared) return Fail(prepared.error());
-    if (auto saved = options_.anchor->Save({(*prepared)->head()}); !saved) return saved;
+    if (auto saved = options_.anchor->Save({(*prepared)->head(), false, clock_.Now()}); !saved) return saved;
     return MoveIntoPlace();
   }
 

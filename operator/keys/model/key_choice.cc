@@ -6,15 +6,6 @@
 namespace rempart::keys {
 namespace {
 
-const Returning* FindDecision(const api::TenantKey& key, const Region* region) {
-  if (region == nullptr) return nullptr;
-  const auto it = std::ranges::find_if(region->returning, [&](const Returning& entry) {
-    return (entry.ns.empty() || entry.ns == key.meta.key.ns) &&
-           (entry.name.empty() || entry.name == key.meta.key.name) && key.meta.created <= entry.created_until;
-  });
-  return it == region->returning.end() ? nullptr : &*it;
-}
-
 // Returns the key that the entry names; else the one in use, so that a key which appears later replaces none; else the
 // newest.
 KeyVersionsPtr FindFormer(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
@@ -68,6 +59,15 @@ bool AlsoUses(const api::TenantKey& key, const KeyVersions& stored_key, const Re
 }
 
 }  // namespace
+
+const Returning* FindDecision(const api::TenantKey& key, const Region* region) {
+  if (region == nullptr) return nullptr;
+  const auto it = std::ranges::find_if(region->returning, [&](const Returning& entry) {
+    return (entry.ns.empty() || entry.ns == key.meta.key.ns) &&
+           (entry.name.empty() || entry.name == key.meta.key.name) && key.meta.created <= entry.created_until;
+  });
+  return it == region->returning.end() ? nullptr : &*it;
+}
 
 std::vector<KeyVersionsPtr> KeyChoice::All() const {
   std::vector<KeyVersionsPtr> all = others;

@@ -31,6 +31,9 @@ struct KeyChoice {
   std::vector<KeyVersionsPtr> All() const;  // `versions`, then `others`
 };
 
+// Returns the first entry of spec.tenantKeys.returning that matches, or null. `region` may be null.
+const Returning* FindDecision(const api::TenantKey& key, const Region* region);
+
 // `stored_keys`: the HSM's keys of its name, the oldest first. `region`: the key service's own, or null.
 KeyChoice ChooseKeyVersions(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
                             const Region* region, const KeyStatus& status = {});

@@ -60,16 +60,12 @@ Status KeyRing::Load() {
   const auto labels = token_.List(LabelPrefix(region_));
   const auto markers = labels ? token_.List(GrantPrefix()) : labels;
   if (!markers) return Fail(markers.error());
-  const std::set grants(markers->begin(), markers->end());
   std::vector<std::string> added, unlisted;
   {
     const std::scoped_lock lock(mutex_);
     std::ranges::set_difference(*labels, labels_, std::back_inserter(added));
     std::ranges::set_difference(labels_, *labels, std::back_inserter(unlisted));
-    if (std::exchange(grants_, grants) != grants) {
-      for (auto& [name, stored_keys] : stored_keys_)
-        for (KeyVersionsPtr& stored_key : stored_keys) ApplyGrants(stored_key);
-    }
+    SetGrants(*markers);
   }
   for (const std::string& text : added) {
     const auto label = ReadKeyLabel(text);
@@ -89,6 +85,24 @@ Status KeyRing::Load() {
     if (!*there) Remove(text);
   }
   return {};
+}
+
+Status KeyRing::LoadNamed(const kube::ObjectKey& name) {
+  const auto labels = token_.List(LabelPrefix(region_) + name.ToString() + "/");
+  const auto markers = labels ? token_.List(GrantPrefix()) : labels;
+  if (!markers) return Fail(markers.error());
+  for (const std::string& text : *labels)
+    if (const auto label = ReadKeyLabel(text); label && Put(*label, text) && listener_) listener_(*label, true);
+  const std::scoped_lock lock(mutex_);
+  SetGrants(*markers);
+  return {};
+}
+
+void KeyRing::SetGrants(const std::vector<std::string>& labels) {
+  const std::set grants(labels.begin(), labels.end());
+  if (std::exchange(grants_, grants) == grants) return;
+  for (auto& [name, stored_keys] : stored_keys_)
+    for (KeyVersionsPtr& stored_key : stored_keys) ApplyGrants(stored_key);
 }
 
 bool KeyRing::empty() const {

@@ -66,6 +66,8 @@ class KeyRing {
 
   // Reads all labels, which is slow in some HSMs. Call it until it succeeds, and then now and then, from one thread.
   Status Load();
+  // Reads what another replica has added of one name, and the grants. Any thread.
+  Status LoadNamed(const kube::ObjectKey& name);
   bool loaded() const { return loaded_; }
   bool empty() const;
 
@@ -97,6 +99,7 @@ class KeyRing {
  private:
   bool Put(const KeyLabel& label, const std::string& text);                     // whether it is new
   std::string GrantPrefix() const { return "rempart-grant/" + region_ + "/"; }  // then KEYUID/TENANTKEYUID
+  void SetGrants(const std::vector<std::string>& labels);                       // with mutex_ held
   void ApplyGrants(KeyVersionsPtr& stored_key) const;                           // with mutex_ held
 
   pkcs11::Token& token_;

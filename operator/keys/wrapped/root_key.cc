@@ -9,12 +9,14 @@
 #include "src/base/printable.h"
 #include "src/base/read_file.h"
 #include "src/crypto/base64.h"
+#include "src/crypto/digest.h"
 #include "src/http/origin.h"
 
 namespace rempart::keys {
 namespace {
 
-constexpr std::chrono::seconds kRootTimeout{4};
+constexpr std::chrono::seconds kRootTimeout{30};  // as in both SDKs
+constexpr std::size_t kMaxOvhContext = 64;
 constexpr std::size_t kMaxRootAnswer = 64 * 1024, kMaxCredential = 1024 * 1024;
 
 std::unexpected<Error> RootDisabled(const std::string& state) {
@@ -42,13 +44,26 @@ class CloudRootKey final : public RootKey {
       : at_(std::move(endpoint)), make_client_(std::move(make_client)) {}
 
   Result<std::string> Wrap(std::string_view plaintext, const std::string& associated) override {
-    return Use("/encrypt", {{"plaintext", crypto::EncodeBase64(plaintext)}}, associated, "ciphertext");
+    const auto answer =
+        Use("/encrypt", {{"plaintext", crypto::EncodeBase64(plaintext)}}, Fitted(associated), "ciphertext");
+    if (!answer) return Fail(answer.error());
+    return MemberText(*answer, "ciphertext");
   }
 
-  Result<crypto::Secret> Unwrap(const std::string& ciphertext, const std::string& associated) override {
-    const auto text = IntoSecret(Use("/decrypt", {{"ciphertext", ciphertext}}, associated, "plaintext"));
-    return text ? IntoSecret(crypto::DecodeBase64(text->view())) : Fail(text.error());
+  Result<RootPlaintext> Unwrap(const std::string& ciphertext, const std::string& associated) override {
+    auto answer = Use("/decrypt", {{"ciphertext", ciphertext}}, Fitted(associated), "plaintext");
+    // Earlier releases sent a long context whole.
+    if (!answer && answer.error().kind == ErrorKind::kInvalid && Fitted(associated) != associated)
+      answer = Use("/decrypt", {{"ciphertext", ciphertext}}, associated, "plaintext");
+    if (!answer) return Fail(answer.error());
+    const auto text = IntoSecret(std::move((*answer)["plaintext"].get_ref<std::string&>()));
+    auto bytes = IntoSecret(crypto::DecodeBase64(text->view()));
+    if (!bytes) return Fail(bytes.error());
+    // Scaleway adds a ciphertext under the newest version, unless this is one.
+    return RootPlaintext{*std::move(bytes), !at_.ovh && !MemberText(*answer, "ciphertext").empty()};
   }
+
+  void Cancel() override { cancelled_.request_stop(); }
 
   Status CheckEnabled() override {
     const auto key = Send("", nullptr);
@@ -60,11 +75,15 @@ class CloudRootKey final : public RootKey {
   }
 
  private:
-  Result<std::string> Use(const char* verb, Json body, const std::string& associated, const char* wanted) {
+  std::string Fitted(const std::string& associated) const {
+    return at_.ovh && associated.size() > kMaxOvhContext ? crypto::Sha256Hex(associated) : associated;
+  }
+
+  // Returns an answer that has the text `wanted`.
+  Result<Json> Use(const char* verb, Json body, const std::string& associated, const char* wanted) {
     body[at_.ovh ? "context" : "associated_data"] = at_.ovh ? associated : crypto::EncodeBase64(associated);
     auto answer = Send(verb, body);
-    if (answer && !TextView(ValueAt(*answer, {wanted})).empty())
-      return std::move((*answer)[wanted].get_ref<std::string&>());
+    if (answer && !TextView(ValueAt(*answer, {wanted})).empty()) return answer;
     if (answer) return RootUnavailable(fmt::format("the provider's answer has no {}", wanted));
     // Neither provider documents its answer for a disabled key, so the key's state decides.
     const int status = answer.error().http_status;
@@ -96,7 +115,7 @@ class CloudRootKey final : public RootKey {
     }
     const auto client =
         make_client_(at_.origin, {read("/ca.crt"), [&]() -> Result<http::Identity> { return identity; }});
-    auto response = client ? (*client)->Send(request, {}) : Fail(client.error());
+    auto response = client ? (*client)->Send(request, cancelled_.get_token()) : Fail(client.error());
     crypto::WipeBytes(request.body);
     if (!response) return Fail(Error::Transient(response.error().message));
     Json answer = ParseJson(response->body, {.max_depth = 16}).value_or(Json());
@@ -114,6 +133,7 @@ class CloudRootKey final : public RootKey {
 
   const Endpoint at_;
   const kube::MakeHttpClient make_client_;
+  std::stop_source cancelled_;
 };
 
 // `region` is that of Scaleway's path. A host that is not the provider's may be anywhere.
@@ -137,9 +157,11 @@ class TokenRootKey final : public RootKey {
     auto sealed = Use([&](pkcs11::Token& token) { return token.Encrypt(label_, plaintext, associated); });
     return sealed ? crypto::EncodeBase64(*sealed) : sealed;
   }
-  Result<crypto::Secret> Unwrap(const std::string& ciphertext, const std::string& associated) override {
+  Result<RootPlaintext> Unwrap(const std::string& ciphertext, const std::string& associated) override {
     const std::string sealed = crypto::DecodeBase64(ciphertext).value_or("");
-    return IntoSecret(Use([&](pkcs11::Token& token) { return token.Decrypt(label_, sealed, associated); }));
+    auto bytes = IntoSecret(Use([&](pkcs11::Token& token) { return token.Decrypt(label_, sealed, associated); }));
+    if (!bytes) return Fail(bytes.error());
+    return RootPlaintext{*std::move(bytes)};
   }
   Status CheckEnabled() override {
     const auto sealed = Wrap("probe", "probe");
@@ -172,7 +194,7 @@ Result<Root> CloudRoot(const std::string& uri, kube::MakeHttpClient make_client)
   std::string region;
   if (!RE2::FullMatch(
           uri,
-          R"((https://[^/]+)(/api/[-\w]+/v1/servicekey/[-\w]+|/key-manager/v1alpha1/regions/([-\w]+)/keys/[-\w]+)\?credentials-dir=(.+))",
+          R"((https://[^/]+)(/api/[-\w]+/v1/servicekey/[-\w]+|/key-manager/v[0-9]\w*/regions/([-\w]+)/keys/[-\w]+)\?credentials-dir=(.+))",
           &at.origin, &at.path, &region, &at.credentials)) {
     return Fail(
         Error::Invalid("give https://REGION.okms.ovh.net/api/DOMAIN/v1/servicekey/ID or "
@@ -183,7 +205,7 @@ Result<Root> CloudRoot(const std::string& uri, kube::MakeHttpClient make_client)
   if (!origin) return Fail(origin.error());
   at.ovh = region.empty();
   return Root{at.origin + at.path, CountryOfRoot(*origin, region),
-              std::make_shared<CloudRootKey>(at, std::move(make_client))};
+              std::make_shared<CloudRootKey>(at, std::move(make_client)), at.credentials};
 }
 
 std::shared_ptr<RootKey> HsmRootKey(std::string label, TokenRootKey::Open open) {

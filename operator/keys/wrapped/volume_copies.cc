@@ -1,4 +1,4 @@
-// WithVolumeCopies of wrapped_objects.h.
+// The copies of WrappedKeys on the volume: see wrapped_objects.h.
 
 #include <filesystem>
 #include <mutex>
@@ -14,19 +14,13 @@ namespace {
 
 constexpr std::size_t kMaxCopyBytes = 32 * 1024;
 
-std::string DestroyedMarker(const std::string& label) { return "rempart-destroyed/" + DigestOf(label); }
-
 class ObjectsWithCopies final : public WrappedObjects {
  public:
   ObjectsWithCopies(std::unique_ptr<WrappedObjects> cluster, std::string folder)
       : cluster_(std::move(cluster)), folder_(std::move(folder)) {
     std::error_code error;
     std::filesystem::create_directories(folder_, error);
-    std::map<std::string, std::string> files;
-    for (std::filesystem::directory_iterator at(folder_, error), end; !error && at != end; at.increment(error))
-      if (at->path().extension() == ".object") files[at->path()] = ReadFile(at->path(), kMaxCopyBytes).value_or("");
-    for (const WrappedKey& key : BackupObjects(files)->List("rempart").value_or(std::vector<WrappedKey>()))
-      copies_[key.label] = key;
+    for (const WrappedKey& key : ReadCopies(folder_)) copies_[key.label] = key;
   }
 
   Result<std::vector<WrappedKey>> List(const std::string& prefix) override {
@@ -41,11 +35,11 @@ class ObjectsWithCopies final : public WrappedObjects {
     for (const WrappedKey& key : *keys)
       if (lost.erase(key.label) == 0) Copy(key);
     for (const auto& [label, key] : lost) {
-      const auto marker = cluster_->Get(DestroyedMarker(label));
-      if (!marker && marker.error().kind != ErrorKind::kNotFound) return Fail(marker.error());
-      const Status done = marker ? RemoveCopy(label) : cluster_->Create(key);
+      const auto destroyed = cluster_->WasDestroyed(label);
+      if (!destroyed) return Fail(destroyed.error());
+      const Status done = *destroyed ? Forget(label) : cluster_->Create(key);
       if (!done && done.error().kind != ErrorKind::kConflict) return Fail(done.error());
-      if (marker) continue;
+      if (*destroyed) continue;
       log::Warn("the cluster had lost a WrappedKey; created it from the volume's copy", {{"label", label}});
       keys->push_back(key);
     }
@@ -67,11 +61,13 @@ class ObjectsWithCopies final : public WrappedObjects {
   Status Destroy(const std::string& label) override {
     if (!ReadKeyLabel(label)) return cluster_->Destroy(label);
     Status done = cluster_->Create({.label = DestroyedMarker(label), .algorithm = "AES"});
-    if (done || done.error().kind == ErrorKind::kConflict) done = RemoveCopy(label);
+    if (done || done.error().kind == ErrorKind::kConflict) done = Forget(label);
     return done ? cluster_->Destroy(label) : done;
   }
 
   Status Delete(const std::string& label) override { return cluster_->Delete(label); }
+  Result<std::vector<WrappedKey>> ListOfOtherRoots() override { return cluster_->ListOfOtherRoots(); }
+  Result<bool> WasDestroyed(const std::string& label) override { return cluster_->WasDestroyed(label); }
 
  private:
   // After a failure, the next List tries again.
@@ -82,15 +78,11 @@ class ObjectsWithCopies final : public WrappedObjects {
       if (WriteFile(folder_ + "/" + name, content)) copies_[key.label] = key;
   }
 
-  Status RemoveCopy(const std::string& label) {
+  Status Forget(const std::string& label) {
     const std::scoped_lock lock(mutex_);
-    std::error_code error;
-    const bool removed =
-        std::filesystem::remove(folder_ + "/" + AsBackupFiles({{.label = label}}).begin()->first, error);
-    if (error || (removed && !SyncFolder(folder_.c_str())))
-      return Fail(Error::Transient("cannot remove a destroyed key's copy from " + folder_));
-    copies_.erase(label);
-    return {};
+    Status removed = RemoveCopy(folder_, label);
+    if (removed) copies_.erase(label);
+    return removed;
   }
 
   const std::unique_ptr<WrappedObjects> cluster_;
@@ -100,6 +92,22 @@ class ObjectsWithCopies final : public WrappedObjects {
 };
 
 }  // namespace
+
+std::vector<WrappedKey> ReadCopies(const std::string& folder) {
+  std::error_code error;
+  std::map<std::string, std::string> files;
+  for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end; at.increment(error))
+    if (at->path().extension() == ".object") files[at->path()] = ReadFile(at->path(), kMaxCopyBytes).value_or("");
+  return BackupObjects(files)->List("rempart").value_or(std::vector<WrappedKey>());
+}
+
+Status RemoveCopy(const std::string& folder, const std::string& label) {
+  std::error_code error;
+  const bool removed = std::filesystem::remove(folder + "/" + AsBackupFiles({{.label = label}}).begin()->first, error);
+  if (error || (removed && !SyncFolder(folder.c_str())))
+    return Fail(Error::Transient("cannot remove a destroyed key's copy from " + folder));
+  return {};
+}
 
 std::unique_ptr<WrappedObjects> WithVolumeCopies(std::unique_ptr<WrappedObjects> cluster, std::string folder) {
   return std::make_unique<ObjectsWithCopies>(std::move(cluster), std::move(folder));

@@ -85,6 +85,24 @@ class ObjectsInCluster final : public WrappedObjects {
     return Fail(Error::Transient("the WrappedKey of " + label + " still exists: remove its finalizers"));
   }
 
+  Result<std::vector<WrappedKey>> ListOfOtherRoots() override {
+    std::vector<WrappedKey> keys;
+    const Status listed = Select(fmt::format("{}!={}", kStoreLabel, store_), [&](kube::View object) {
+      if (object["spec"]["region"].Str() == region_) keys.push_back(FromSpec(object["spec"]));
+    });
+    if (!listed) return Fail(listed.error());
+    return keys;
+  }
+
+  Result<bool> WasDestroyed(const std::string& label) override {
+    const std::string marker = DestroyedMarker(label);
+    bool found = false;
+    const Status listed = Select(fmt::format("{}={}", kDigestLabel, DigestOf(marker)),
+                                 [&](kube::View object) { found = found || object["spec"]["label"].Str() == marker; });
+    if (!listed) return Fail(listed.error());
+    return found;
+  }
+
  private:
   std::string NameOf(const std::string& label) const { return store_ + "-" + DigestOf(label); }
 
@@ -151,6 +169,8 @@ class ObjectsInBackup final : public WrappedObjects {
 };
 
 }  // namespace
+
+std::string DestroyedMarker(const std::string& label) { return "rempart-destroyed/" + DigestOf(label); }
 
 std::unique_ptr<WrappedObjects> ClusterObjects(kube::Api& api, std::string region, std::string root) {
   return std::make_unique<ObjectsInCluster>(api, std::move(region), std::move(root));

@@ -9,7 +9,7 @@
 
 namespace rempart::keys {
 
-// The spec of a WrappedKey, without its region and root. docs/wrapped-keys.md has the format.
+// The spec of a WrappedKey, without its region and root. crds/wrappedkey.md has the format.
 struct WrappedKey {
   std::string label, algorithm, wrapping_key, ciphertext;
 };
@@ -25,7 +25,14 @@ class WrappedObjects {
   // Deletes its copies under other roots too, and checks that they are gone. kNotFound if there was none.
   virtual Status Destroy(const std::string& label) = 0;
   virtual Status Delete(const std::string& label) = 0;  // only this one, if it exists
+  // The region's objects that name another root.
+  virtual Result<std::vector<WrappedKey>> ListOfOtherRoots() { return {}; }
+  // Whether a tenant's key was destroyed, under any root.
+  virtual Result<bool> WasDestroyed(const std::string& /*label*/) { return false; }
 };
+
+// Of the object that says that the key `label` was destroyed.
+std::string DestroyedMarker(const std::string& label);
 
 // `api` must outlive it.
 std::unique_ptr<WrappedObjects> ClusterObjects(kube::Api& api, std::string region, std::string root);
@@ -33,6 +40,10 @@ std::unique_ptr<WrappedObjects> ClusterObjects(kube::Api& api, std::string regio
 // A backup has one JSON file for each object. BackupObjects only reads them.
 std::map<std::string, std::string> AsBackupFiles(const std::vector<WrappedKey>& keys);
 std::unique_ptr<WrappedObjects> BackupObjects(const std::map<std::string, std::string>& files);
+
+// The copies in a folder of WithVolumeCopies. A file that is no WrappedKey is skipped.
+std::vector<WrappedKey> ReadCopies(const std::string& folder);
+Status RemoveCopy(const std::string& folder, const std::string& label);
 
 // Keeps a copy of each tenant's key and ledger key in `folder`. Listing those keys creates the ones that `cluster` has
 // lost, as in an etcd restore. A destruction leaves a marker object, from which other replicas learn to delete their

@@ -10,7 +10,6 @@
 namespace rempart::keys {
 namespace {
 
-constexpr std::chrono::seconds kBetweenRootChecks{30}, kAfterRootFailure{2};
 constexpr std::size_t kAesBytes = 32;
 constexpr char kAes[] = "AES", kHmac[] = "HMAC", kEcdsa[] = "ECDSA", kRsa[] = "RSA";
 
@@ -24,67 +23,6 @@ Result<crypto::Secret> RandomSecret(std::size_t size) {
 
 }  // namespace
 
-// The API server's create decides between replicas, so none meets a wrapping key that it would have to ask the root
-// for.
-Result<std::string> WrappedStore::FindOrCreateWrappingKey() {
-  auto object = objects_->Get(WrappingLabel());
-  if (object) return object->wrapping_key;
-  if (object.error().kind != ErrorKind::kNotFound) return Fail(object.error());
-  auto all = objects_->List("");
-  if (!all) return Fail(all.error());
-  std::erase_if(*all, [](const WrappedKey& one) { return one.wrapping_key.empty(); });
-  if (!options_.creates) {
-    if (all->empty()) return Fail(Error::Transient("no WrappedKey has the root " + root_.id));
-    return all->front().wrapping_key;
-  }
-  const auto bytes = RandomSecret(kAesBytes);
-  if (!bytes) return Fail(bytes.error());
-  auto wrapped = all->empty() ? root_.key->Wrap(bytes->view(), WrappingLabel()) : all->front().wrapping_key;
-  if (!wrapped) return wrapped;
-  const Status created = objects_->Create({.label = WrappingLabel(), .algorithm = kAes, .wrapping_key = *wrapped});
-  if (created) return wrapped;
-  object = created.error().kind == ErrorKind::kConflict ? objects_->Get(WrappingLabel()) : Fail(created.error());
-  if (!object) return Fail(object.error());
-  return object->wrapping_key;
-}
-
-Status WrappedStore::CheckRoot() {
-  const auto ciphertext = wrapping_.empty() ? FindOrCreateWrappingKey() : wrapping_;
-  const auto bytes = ciphertext ? root_.key->Unwrap(*ciphertext, WrappingLabel()) : Fail(ciphertext.error());
-  if (!bytes) return Fail(bytes.error());
-  // Some providers let a deactivated key decrypt. Credentials need not be allowed to read its state.
-  if (Status enabled = root_.key->CheckEnabled(); !enabled && enabled.error().reason == kRootDisabled) return enabled;
-  const std::scoped_lock lock(mutex_);
-  wrapping_ = *ciphertext;
-  wrapping_keys_[wrapping_] = std::make_shared<const crypto::MemoryKey>(bytes->view());
-  return {};
-}
-
-Status WrappedStore::Probe() {
-  if (clock_.Mono() < next_check_) {
-    const std::shared_lock lock(mutex_);
-    return open_;
-  }
-  const Status works = CheckRoot();
-  const MonoTime now = clock_.Mono();
-  next_check_ = now + (works ? std::min<Duration>(kBetweenRootChecks, options_.grace / 10) : kAfterRootFailure);
-  const std::scoped_lock lock(mutex_);
-  const bool warned = !std::exchange(warning_, "").empty();
-  if (works) {
-    confirmed_ = now;
-    open_ = {};
-  } else if (open_ && works.error().reason != kRootDisabled && now - confirmed_ < options_.grace) {
-    warning_ = fmt::format("keys stop working at {}, or when this replica restarts, because {}",
-                           FormatTime(clock_.Now() + (confirmed_ + options_.grace - now)), works.error().message);
-    if (!warned) log::Warn("the root key is unavailable", {{"error", warning_}});
-  } else {
-    open_ = Fail(Error::Transient(works.error().message));
-    keys_.clear();
-    wrapping_keys_.clear();
-  }
-  return open_;
-}
-
 std::string WrappedStore::Warning() {
   const std::shared_lock lock(mutex_);
   return warning_;
@@ -94,10 +32,11 @@ Result<WrappedStore::KeyPtr> WrappedStore::WrappingKey(const std::string& cipher
   std::unique_lock lock(mutex_);
   if (open_ && !wrapping_keys_.contains(ciphertext)) {
     lock.unlock();
-    const auto bytes = root_.key->Unwrap(ciphertext, WrappingLabel());
+    const auto bytes = root_.key->Unwrap(ciphertext, WrappingLabel(options_.region));
     if (!bytes && bytes.error().kind != ErrorKind::kInvalid) return Fail(bytes.error());
     lock.lock();
-    if (open_) wrapping_keys_[ciphertext] = bytes ? std::make_shared<const crypto::MemoryKey>(bytes->view()) : nullptr;
+    if (open_)
+      wrapping_keys_[ciphertext] = bytes ? std::make_shared<const crypto::MemoryKey>(bytes->bytes.view()) : nullptr;
   }
   if (!open_) return Fail(open_.error());
   if (KeyPtr key = wrapping_keys_.at(ciphertext)) return key;

@@ -3,11 +3,14 @@
 // memory.
 #pragma once
 
+#include <condition_variable>
 #include <map>
 #include <mutex>
 #include <shared_mutex>
+#include <thread>
 #include <unordered_map>
 #include "operator/keys/wrapped/root_key.h"
+#include "operator/keys/wrapped/unlisted_copies.h"
 #include "operator/keys/wrapped/wrapped_objects.h"
 #include "src/crypto/memory_key.h"
 
@@ -15,8 +18,9 @@ namespace rempart::keys {
 
 struct WrappedOptions {
   std::string region;
-  Duration grace{};      // how long keys serve while the root is unavailable
-  bool creates = false;  // false for a backup
+  Duration grace{};                          // how long keys serve while the root is unavailable
+  bool creates = false;                      // false for a backup
+  const UnlistedCopies* unlisted = nullptr;  // outlives the store
 };
 
 // Shared by the stores and their owner; `clock` outlives it. Thread-safe, but one thread at a time calls Probe.
@@ -24,14 +28,17 @@ class WrappedStore final : public pkcs11::Token {
  public:
   WrappedStore(Root root, std::unique_ptr<WrappedObjects> objects, WrappedOptions options, Clock& clock)
       : root_(std::move(root)), objects_(std::move(objects)), options_(std::move(options)), clock_(clock) {}
+  ~WrappedStore() override;
+  WrappedStore(const WrappedStore&) = delete;
+  WrappedStore& operator=(const WrappedStore&) = delete;
 
   const Root& root() const { return root_; }
   WrappedObjects& objects() { return *objects_; }
   // Stores the key under this root too, unless the label is taken.
   Status CopyFrom(WrappedStore& other, const std::string& label);
 
-  // Opens the store, and asks the root twice a minute whether it still decrypts. If it was disabled, or the grace
-  // period is over, all keys are wiped until it does again. Call it every few seconds.
+  // The first call opens the store, and waits a few seconds for that. Its own thread then asks the root twice a minute
+  // whether it still decrypts. If it was disabled, or the grace period is over, all keys are wiped until it does again.
   Status Probe() override;
   std::string Warning() override;
   pkcs11::TokenLimits Limits() override { return {.protection = pkcs11::kWrapped}; }
@@ -60,9 +67,14 @@ class WrappedStore final : public pkcs11::Token {
     KeyPtr key;
   };
 
-  std::string WrappingLabel() const { return "rempart-wrapping/" + options_.region; }
+  // These are in wrapped_root.cc, for the thread that checks the root.
+  void WatchRoot(const std::stop_token& stop);
+  bool CheckRoot();
+  Status OpenWrappingKey();
   Result<std::string> FindOrCreateWrappingKey();
-  Status CheckRoot();
+  Result<std::string> ReplaceWrappingKey(const std::string& outdated);
+  Status AdoptKeys();
+
   Result<KeyPtr> WrappingKey(const std::string& ciphertext);  // kInvalid if it is not the root's
   Result<Unwrapped> Unwrap(const WrappedKey& object);         // kNotFound if it does not decrypt
   Result<Unwrapped> Fetch(const std::string& label);
@@ -75,14 +87,19 @@ class WrappedStore final : public pkcs11::Token {
   const std::unique_ptr<WrappedObjects> objects_;
   const WrappedOptions options_;
   Clock& clock_;
-  MonoTime confirmed_{}, next_check_{};  // for Probe alone
+  // For the thread that checks the root.
+  MonoTime confirmed_{};
+  bool has_adopted_ = false, follows_rotation_ = true;
 
   std::shared_mutex mutex_;  // guards the members below; never held during a call to the root or the API server
   Status open_ = Fail(Error::Transient("the root key is not connected yet"));
   std::string warning_;
-  std::string wrapping_;  // the ciphertext of the wrapping key for new objects; only Probe writes it
+  std::string wrapping_;  // the ciphertext of the wrapping key for new objects; only that thread writes it
   std::map<std::string, KeyPtr> wrapping_keys_;  // by ciphertext; null for one that the root refused
   std::unordered_map<std::string, Unwrapped> keys_;
+  bool was_checked_ = false;
+  std::condition_variable_any checked_;
+  std::jthread watcher_;
 };
 
 }  // namespace rempart::keys

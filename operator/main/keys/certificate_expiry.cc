@@ -10,9 +10,12 @@
 #include <ctime>
 #include <filesystem>
 #include <iterator>
+#include <nlohmann/json.hpp>
 #include <vector>
 
+#include "src/base/json_members.h"
 #include "src/base/read_file.h"
+#include "src/crypto/base64.h"
 #include "src/http/tls_identity.h"
 
 namespace rempart {
@@ -45,7 +48,39 @@ X509* FindLatestIssuer(X509* certificate, const std::vector<http::CertificatePtr
   return latest;
 }
 
+WallTime WarningTime(WallTime begin, WallTime end) {
+  return end - std::min((end - begin) / kExpiryWarningDivisor, kLongestExpiryWarning);
+}
+
+std::optional<CredentialsExpiry> ExpiryOfToken(std::string_view token) {
+  token.remove_prefix(std::min(token.find('.'), token.size() - 1) + 1);
+  std::string payload(token.substr(0, token.find('.')));
+  payload.append((4 - payload.size() % 4) % 4, '=');
+  const Json claims = ParseJson(crypto::DecodeBase64(payload).value_or("")).value_or(Json());
+  const auto time = [&](const char* claim) {
+    return WallTime(std::chrono::seconds(std::min<std::uint64_t>(MemberCount(claims, claim).value_or(0), kYear2200)));
+  };
+  if (time("exp") == WallTime()) return std::nullopt;
+  return CredentialsExpiry{time("exp"), WarningTime(time("iat"), time("exp"))};
+}
+
 }  // namespace
+
+std::optional<CredentialsExpiry> FindCredentialsExpiry(const std::string& folder) {
+  if (folder.empty()) return std::nullopt;
+  const auto first_word = [&](const char* name) {
+    const std::string text = ReadFile(folder + name, kMaxPemFile).value_or("");
+    return text.substr(0, text.find_first_of(" \r\n"));
+  };
+  if (const auto stated = ParseTime(first_word("/expires")))
+    return CredentialsExpiry{*stated, WarningTime({}, *stated)};
+  api::Heartbeat read;
+  CertificateExpiry(folder + "/tls.crt", folder + "/tls.key").Fill(read);
+  if (read.certificate_expires && read.certificate_warning)
+    return CredentialsExpiry{*read.certificate_expires, *read.certificate_warning};
+  const std::string token = first_word("/token");
+  return token.empty() ? std::nullopt : ExpiryOfToken(token);
+}
 
 void CertificateExpiry::Reload() {
   auto pem = ReadFile(certificate_file_, kMaxPemFile);
@@ -68,9 +103,8 @@ void CertificateExpiry::Fill(api::Heartbeat& heartbeat) {
   X509* certificate = known->front().get();
   for (int length = 0; certificate != nullptr && length < kMaxChainLength; ++length) {
     const WallTime end = ExpiryOf(certificate);
-    const Duration lifetime = end - CertificateTime(X509_get0_notBefore(certificate));
     expires = std::min(expires, end);
-    warning = std::min(warning, end - std::min(lifetime / kExpiryWarningDivisor, kLongestExpiryWarning));
+    warning = std::min(warning, WarningTime(CertificateTime(X509_get0_notBefore(certificate)), end));
     X509* const issuer = FindLatestIssuer(certificate, *known);
     certificate = issuer == certificate ? nullptr : issuer;
   }

@@ -1,12 +1,20 @@
 // Reads when the key service's TLS certificate or one of its issuers expires. The heartbeat's thread owns it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "operator/api/heartbeat.h"
 
 namespace rempart {
+
+struct CredentialsExpiry {
+  WallTime expires, warning;
+};
+// Reads when a root key's credentials in `folder` expire: its client certificate, a token that is a JWT, or the time in
+// the file `expires`. Any thread.
+std::optional<CredentialsExpiry> FindCredentialsExpiry(const std::string& folder);
 
 class CertificateExpiry {
  public:

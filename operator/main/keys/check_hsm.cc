@@ -6,6 +6,7 @@
 #include <string>
 
 #include "operator/keys/hsm/hsm.h"
+#include "operator/main/keys/certificate_expiry.h"
 #include "operator/main/keys/keys_options.h"
 #include "src/daemon/command_line.h"
 #include "src/daemon/process.h"
@@ -69,7 +70,7 @@ Result<keys::Root> OpenRootToCheck(const std::string& uri, bool create, Clock& c
   return root;
 }
 
-int CheckRootKey(const std::string& uri, bool create, Clock& clock) {
+int CheckRootKey(const std::string& uri, const std::string& region, bool create, Clock& clock) {
   const auto step = [](const char* subject, const auto& result, const std::string& detail) {
     std::printf("%-8s %-12s %s\n", result ? "ok" : "FAILED", subject,
                 (result ? detail : result.error().message).c_str());
@@ -79,9 +80,9 @@ int CheckRootKey(const std::string& uri, bool create, Clock& clock) {
   bool passed = step("state", root ? root->key->CheckEnabled() : Fail(root.error()), "the root key is enabled");
   if (passed) {
     const std::string text(32, 'x');
-    const auto sealed = root->key->Wrap(text, "rempart-check");
-    auto opened = sealed ? root->key->Unwrap(*sealed, "rempart-check") : Fail(sealed.error());
-    if (opened && opened->view() != text)
+    const auto sealed = root->key->Wrap(text, keys::WrappingLabel(region));
+    auto opened = sealed ? root->key->Unwrap(*sealed, keys::WrappingLabel(region)) : Fail(sealed.error());
+    if (opened && opened->bytes.view() != text)
       opened = Fail(Error::Invalid("the decrypted data differs from the plaintext"));
     passed = step("encryption", opened, "it encrypts and decrypts");
     if (passed) {
@@ -90,6 +91,9 @@ int CheckRootKey(const std::string& uri, bool create, Clock& clock) {
       passed = step("binding", error.kind == ErrorKind::kInvalid ? Status() : Fail(error),
                     "it rejects wrong associated data");
     }
+    if (const auto expiry = FindCredentialsExpiry(root->credentials))
+      std::printf("%-8s %-12s they expire at %s\n", clock.Now() < expiry->warning ? "ok" : "limited", "credentials",
+                  FormatTime(expiry->expires).c_str());
     if (!root->country.empty())
       std::printf("%-8s %-12s %s, according to its URL\n", root->country == "unknown" ? "limited" : "ok", "country",
                   root->country.c_str());
@@ -109,6 +113,10 @@ int RunCheckHsm(int argc, const char* const* argv) {
   std::string root;
   bool create = false;
   app.add_option("--root", root, "Instead, test this root key of the wrapped store")->envname("REMPART_ROOT");
+  constexpr std::size_t kLongestRegionName = 63;
+  std::string region(kLongestRegionName, 'x');
+  app.add_option("--region", region, "The region that the root key is for; by default, one with the longest name")
+      ->envname("REMPART_REGION");
   app.add_flag("--create-root", create, "First create that key in its HSM, unless it exists")->needs("--root");
   if (const auto end = ParseCommandLine(app, argc, argv)) {
     std::fputs(end->text.c_str(), end->exit_code == 0 ? stdout : stderr);
@@ -120,7 +128,7 @@ int RunCheckHsm(int argc, const char* const* argv) {
   }
   // After a first Ctrl-C the check goes on for a while, which usually lets it clean up.
   RunProcess(log::Level::kError, log::Format::kConsole, [&](Clock& clock, Random&, const std::stop_token&) {
-    return root.empty() ? CheckHsm(options, pin_file, clock) : CheckRootKey(root, create, clock);
+    return root.empty() ? CheckHsm(options, pin_file, clock) : CheckRootKey(root, region, create, clock);
   });
 }
 

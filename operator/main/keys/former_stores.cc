@@ -14,6 +14,8 @@
 #include "src/base/percent_decode.h"
 #include "src/base/write_file.h"
 #include "src/daemon/process.h"
+#include "src/http/route.h"
+#include "src/kube/kubeconfig_user.h"
 #include "src/pkcs11/prepare_token.h"
 #include "src/pkcs11/token_process.h"
 
@@ -59,6 +61,14 @@ bool ConfigureSoftHsm(const std::filesystem::path& token_folder) {
          WriteAll(fd,
                   fmt::format("directories.tokendir = {}\nlog.level = ERROR\n", token_folder.parent_path().string())) &&
          ::setenv("SOFTHSM2_CONF", fmt::format("/proc/self/fd/{}", fd).c_str(), 1) == 0;
+}
+
+Result<std::unique_ptr<http::Client>> MakeProviderClient(const std::string& origin, http::TlsOptions tls) {
+  const auto getenv = [](const char* name) {
+    const char* value = std::getenv(name);
+    return value != nullptr ? std::optional<std::string>(value) : std::nullopt;
+  };
+  return http::MakeRoutedClient(origin, std::move(tls), {.proxy = kube::ProxyFromEnvironment(origin, getenv)});
 }
 
 }  // namespace
@@ -154,7 +164,7 @@ int RunServeToken(int argc, const char* const* argv) {
 }
 
 Result<keys::Root> MakeRoot(const std::string& uri, const std::string& state_dir, int pin_retry) {
-  if (!uri.starts_with("pkcs11:")) return keys::CloudRoot(uri, http::MakeClient);
+  if (!uri.starts_with("pkcs11:")) return keys::CloudRoot(uri, MakeProviderClient);
   auto address = ParseTokenUri(uri);
   if (!address) return Fail(std::move(address).error());
   if (address->object.empty()) return Fail(Error::Invalid("name the root key, as in pkcs11:token=LABEL;object=KEY?…"));

@@ -82,6 +82,7 @@ class KeysApp {
                    options.state_dir,
                    stores_.embedded() || (!options.root.empty() && replica_ == 0)},
         journal_(options.state_dir + "/tenant-keys", region_),
+        states_(options.state_dir + "/key-states", replica_),
         revocations_(options.replica ? keys::MakeConfigMapRevocations(api_, cluster.ns, region_, clock, random, metrics)
                                      : keys::MakeFileRevocations(options.state_dir, clock)),
         sessions_(hsm_, region_, *revocations_, clock, crypto::SecretBytes),
@@ -98,9 +99,10 @@ class KeysApp {
                   .low_on_space = [this] { return archiver_.low_on_space(); },
                   .knows_destructions = [this] { return destructions_.CheckSynced(); },
                   .has_all_stores = [this] { return hsm_.CheckComplete(); },
-                  .may_serve = [this] { return stores_.MayServe(); }}),
-        reconciler_({facts_, ring_, resolver_, creator_, journal_, uses_, api_, events_, clock, options.rules, replica_,
-                     [this](const keys::LedgerEntry& entry) { (void)service_.RecordEvent(entry); },
+                  .may_serve = [this] { return stores_.MayServe(); },
+                  .states = &states_}),
+        reconciler_({facts_, ring_, resolver_, creator_, journal_, states_, uses_, api_, events_, clock, options.rules,
+                     replica_, [this](const keys::LedgerEntry& entry) { (void)service_.RecordEvent(entry); },
                      [this](const kube::ObjectKey& key) { wake_->Now(key); }}),
         destructions_({facts_, api_, hsm_, ring_, clock, random,
                        [this](const api::TenantKeyPtr& key) { return ResolveInAllStores(key); },
@@ -196,7 +198,8 @@ class KeysApp {
                                std::vector<int> known = Replicas();
                                return known.empty() ? ListReplicas(hsm_, region_).value_or(known) : known;
                              },
-                         .restart = [this] { serving_.request_stop(); }};
+                         .restart = [this] { serving_.request_stop(); },
+                         .logins = [this](const std::string& store) { return sessions_.PodsDependingOn(store); }};
     return {std::move(deps),
             {.region = region_,
              .audience = options_.audience,
@@ -258,7 +261,9 @@ class KeysApp {
   }
 
   // Returns what will stop the service later, by the metric's label `cause`.
-  std::map<std::string, std::string> Warnings() { return {{"hsm", hsm_.Warning()}, {"ledger", archiver_.Warning()}}; }
+  std::map<std::string, std::string> Warnings() {
+    return {{"hsm", stores_.Warning()}, {"ledger", archiver_.Warning()}};
+  }
 
   void ExportMetrics() {
     inventory_.Export(metrics_);
@@ -283,6 +288,7 @@ class KeysApp {
       }
       const bool was_complete = hsm_.CheckComplete().has_value(), was_open = ring_.loaded();
       if (stores_.Keep()) Open();
+      if (!has_checked_copies_ && service_.Ready()) CheckCopies();
       Tick(false);
       if (ledger_) ledger_->SetHistoryHead(history_.Get());
       const bool stores_changed = was_open && hsm_.CheckComplete().has_value() != was_complete;
@@ -296,6 +302,7 @@ class KeysApp {
 
   void Tick(bool ending) {
     service_.Tick(ending);
+    if (const Status saved = states_.Save(); !saved) Say("cannot save the states of TenantKeys", saved.error());
     if (!ledger_ || service_.owes_records()) return;
     if (const Status saved = journal_.Save(); !saved) Say("cannot save the list of TenantKeys", saved.error());
   }
@@ -349,7 +356,16 @@ class KeysApp {
     if (listed) listed = ring_.Load();
     if (listed) listed = sessions_.Load();
     if (listed && ledger_ && options_.replica) listed = RefreshReplicas();
-    if (!listed) Say("cannot list the HSM's keys", listed.error());
+    if (!listed) return Say("cannot list the HSM's keys", listed.error());
+    CheckCopies();
+  }
+
+  void CheckCopies() {
+    has_checked_copies_ = true;
+    if (const Status checked = stores_.CheckCopies(ring_, [this] { return inventory_.Expected(); }); !checked)
+      Say("cannot delete the copies of a destroyed key yet", checked.error());
+    if (const Status collected = stores_.CollectSharedBackups(ring_); !collected)
+      Say("cannot note another replica's backup yet", collected.error());
   }
 
   Status RefreshReplicas() {
@@ -407,6 +423,7 @@ class KeysApp {
   keys::VersionCreator creator_;
   const keys::KeyInventoryReader inventory_;
   keys::KeyJournal journal_;
+  keys::KeyStates states_;
   const std::unique_ptr<keys::Revocations> revocations_;
   keys::SealedSessions sessions_;
   keys::UseCounts uses_;
@@ -419,6 +436,7 @@ class KeysApp {
   keys::KeyReconciler reconciler_;
   keys::DestructionController destructions_;
   bool certifies_ = false;  // destructions_ has the ledger
+  bool has_checked_copies_ = false;
   HistoryHead history_;
   std::jthread archiving_;
   mutable std::mutex replicas_mutex_;

@@ -31,10 +31,13 @@ Result<crypto::PublicKey> LedgerKeyIn(pkcs11::Token& token, const std::string& l
   return der ? crypto::PublicKey::FromDer(*der) : Fail(der.error());
 }
 
-auto CheckpointVerifier(std::vector<crypto::PublicKey> trusted) {
-  return [trusted = std::move(trusted)](std::string_view line) -> Status {
-    const auto checkpoint = keys::VerifyCheckpoint(line, trusted);
-    return checkpoint ? Status() : Fail(checkpoint.error());
+// A restore of the StatefulSet can undo a move. The store that was left has endorsed the key that signed since.
+keys::CheckpointVerifier TrustKeys(const std::vector<crypto::PublicKey>& own, const std::string& state_dir) {
+  return [trusted = keys::WithEndorsedKeys(own, keys::ReadEndorsements(state_dir))](
+             std::string_view line) -> Result<WallTime> {
+    const auto signed_one = keys::VerifyCheckpoint(line, trusted);
+    if (!signed_one) return Fail(signed_one.error());
+    return signed_one->checkpoint.time;
   };
 }
 
@@ -46,33 +49,17 @@ Result<keys::LedgerHead> AnchoredEnd(const std::string& state_dir, keys::AnchorS
   const auto end = folder ? keys::FindLedgerEnd(**folder) : Fail(folder.error());
   if (!end) return Fail(end.error());
   keys::LedgerHead head{end->number, std::string(keys::View(end->hash))};
-  if (const auto traced = keys::TraceLedger(**folder, head, *anchor, CheckpointVerifier({key})); !traced)
+  if (const auto traced = keys::TraceLedger(**folder, head, *anchor, TrustKeys({key}, state_dir)); !traced)
     return Fail(traced.error());
   return head;
-}
-
-// A change of root copies the former root's anchor and ledger key. The copy is outdated if the service had left that
-// root for the store of `successor`, which the root's ledger key has then endorsed. Without that proof, a ledger that
-// was truncated to an older store's anchor would be accepted.
-bool IsOutdatedCopy(const keys::Anchor& anchor, const crypto::PublicKey& own, const crypto::PublicKey& successor,
-                    const std::vector<keys::FormerStore>& former, const std::string& state_dir,
-                    const std::string& region, int replica) {
-  const auto endorsed = keys::WithEndorsedKeys({&own, 1}, keys::ReadEndorsements(state_dir));
-  if (successor.id() == own.id() || std::ranges::count(endorsed, successor.id(), &crypto::PublicKey::id) == 0)
-    return false;
-  return std::ranges::any_of(former, [&](const keys::FormerStore& store) {
-    if (!store.token) return false;
-    const auto theirs = keys::HsmAnchor(**store.token, region, replica).Load().value_or(std::nullopt);
-    return theirs && keys::ToText(theirs->head) == keys::ToText(anchor.head);
-  });
 }
 
 // Moves the anchor into `token` if that has none of its own. Returns the former keys whose checkpoints may follow the
 // anchor, as after a move that was rolled back and repeated.
 Result<std::vector<crypto::PublicKey>> TakeOverLedger(const std::vector<keys::FormerStore>& former,
-                                                      pkcs11::Token& token, const crypto::PublicKey& own,
-                                                      keys::AnchorStore& anchor, const std::string& state_dir,
-                                                      const std::string& region, int replica) {
+                                                      pkcs11::Token& token, WallTime now, keys::AnchorStore& anchor,
+                                                      const std::string& state_dir, const std::string& region,
+                                                      int replica) {
   const std::string label = keys::LedgerKeyLabel(region, replica);
   const auto loaded = anchor.Load();
   if (!loaded) return Fail(loaded.error());
@@ -91,11 +78,11 @@ Result<std::vector<crypto::PublicKey>> TakeOverLedger(const std::vector<keys::Fo
     trusted.push_back(*key);
     if (Status endorsed = EndorseLedgerKeyOf(token, **store.token, label, state_dir); !endorsed)
       return Fail(endorsed.error());
-    if (taken_over || (saved && !IsOutdatedCopy(*saved, own, *key, former, state_dir, region, replica))) continue;
+    if (taken_over || saved) continue;
     keys::HsmAnchor theirs(**store.token, region, replica);
     const auto end = AnchoredEnd(state_dir, theirs, *key);
     if (!end && end.error().reason == keys::kLedgerRefused) continue;
-    if (Status moved = end ? anchor.Save({*end}) : Fail(end.error()); !moved) return Fail(moved.error());
+    if (Status moved = end ? anchor.Save({*end, false, now}) : Fail(end.error()); !moved) return Fail(moved.error());
     taken_over = true;
   }
   if (saved || taken_over) return trusted;
@@ -194,10 +181,10 @@ Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags
   options.sign = [&token, label](std::string_view text) { return token.Sign(label, crypto::Sha256(text)); };
   options.key_id = key->id();
   options.anchor = std::make_shared<keys::HsmAnchor>(token, region, replica);
-  auto trusted = TakeOverLedger(former, token, *key, *options.anchor, state_dir, region, replica);
+  auto trusted = TakeOverLedger(former, token, clock.Now(), *options.anchor, state_dir, region, replica);
   if (!trusted) return Fail(std::move(trusted).error());
   trusted->push_back(*key);
-  options.verify = CheckpointVerifier(*std::move(trusted));
+  options.verify = TrustKeys(*trusted, state_dir);
   if (const Json all = keys::ReadEndorsements(state_dir); !all.empty()) options.endorsements = CompactJson(all);
   options.replica = replica;
   options.replicas = *std::move(replicas);

@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 #include <algorithm>
-#include <filesystem>
 #include "operator/keys/model/key_label.h"
+#include "operator/keys/model/label_file.h"
+#include "operator/keys/stores/backup_marker.h"
+#include "operator/main/keys/certificate_expiry.h"
 #include "operator/main/keys/service_stores.h"
 #include "src/base/printable.h"
 
@@ -18,11 +20,8 @@ std::vector<ServiceStores::WrappedPtr> ServiceStores::MakeWrappedStores(kube::Ap
     stores.push_back(std::make_shared<keys::WrappedStore>(
         *std::ranges::find(root_keys_, planned.id, &keys::Root::id),
         keys::WithVolumeCopies(keys::ClusterObjects(api, region, planned.id), copies + planned.copies),
-        keys::WrappedOptions{region, options_.root_grace, true}, clock_));
+        keys::WrappedOptions{region, options_.root_grace, true, &unlisted_}, clock_));
   }
-  // No destruction would reach the copies of another root. The cluster still has its objects.
-  std::error_code ignored;
-  for (const std::string& folder : plan_.unlisted_copies) std::filesystem::remove_all(copies + folder, ignored);
   return stores;
 }
 
@@ -69,21 +68,19 @@ std::string ServiceStores::RootCountries() const {
   return fmt::format("{}", fmt::join(countries, ", "));
 }
 
-Result<ServiceStores::WrappedPtr> ServiceStores::StoreWithRoot(const std::string& id) const {
-  for (const WrappedPtr& store : roots_)
-    if (store->root().id == id) return store;
-  return Fail(Error::Invalid("the backup does not open: add its root key to keys.formerRoots (--former-root): " +
-                             Printable(id, 300)));
-}
-
-Result<ServiceStores::WrappedPtr> ServiceStores::OpenWrappedBackup(const keys::TokenBackup& backup) const {
-  auto known = StoreWithRoot(backup.label);
-  if (!known) return known;
-  auto copy =
-      std::make_shared<keys::WrappedStore>((*known)->root(), keys::BackupObjects(backup.files),
-                                           keys::WrappedOptions{options_.rules.region, options_.root_grace}, clock_);
-  if (const Status open = copy->Probe(); !open) return Fail(open.error());
-  return copy;
+// The backup names its root key's address of that day, so each root key is tried.
+Result<ServiceStores::OpenedBackup> ServiceStores::OpenWrappedBackup(const keys::TokenBackup& backup) const {
+  Error why = Error::Invalid("the backup does not open: add its root key to keys.formerRoots (--former-root): " +
+                             Printable(backup.label, 300));
+  for (const WrappedPtr& store : roots_) {
+    auto copy =
+        std::make_shared<keys::WrappedStore>(store->root(), keys::BackupObjects(backup.files),
+                                             keys::WrappedOptions{options_.rules.region, options_.root_grace}, clock_);
+    const Status open = copy->Probe();
+    if (open) return OpenedBackup{std::move(copy), store};
+    if (store->root().id == backup.label) why = open.error();
+  }
+  return Fail(std::move(why));
 }
 
 Result<std::vector<keys::TokenBackup>> ServiceStores::ExportWrapped() {
@@ -99,17 +96,81 @@ Result<std::vector<keys::TokenBackup>> ServiceStores::ExportWrapped() {
 }
 
 Status ServiceStores::ImportWrapped(const keys::TokenBackup& backup, std::set<std::string> labels) {
-  const auto copy = OpenWrappedBackup(backup);
-  if (!copy) return Fail(copy.error());
-  const WrappedPtr target = wrapped_ ? wrapped_ : StoreWithRoot(backup.label).value();
+  const auto opened = OpenWrappedBackup(backup);
+  if (!opened) return Fail(opened.error());
+  const WrappedPtr copy = opened->copy, target = wrapped_ ? wrapped_ : opened->store;
   for (const char* prefix : {"rempart-grant/", "rempart-login/"})
-    for (const std::string& label : (*copy)->List(prefix).value_or(std::vector<std::string>())) labels.insert(label);
+    for (const std::string& label : copy->List(prefix).value_or(std::vector<std::string>())) labels.insert(label);
   // A service that waited for its keys has no ledger key yet, and takes the one that auditors know.
-  if (const std::string ledger = keys::LedgerKeyLabel(options_.rules.region); (*copy)->Has(ledger).value_or(false))
+  if (const std::string ledger = keys::LedgerKeyLabel(options_.rules.region); copy->Has(ledger).value_or(false))
     labels.insert(ledger);
   for (const std::string& label : labels)
-    if (Status copied = target->CopyFrom(**copy, label); !copied) return copied;
+    if (Status copied = target->CopyFrom(*copy, label); !copied) return copied;
   return {};
+}
+
+Status ServiceStores::ShareBackup(const std::set<std::string>& labels) {
+  if (!wrapped_ || replica_ == 0 || labels.empty()) return {};
+  const Status made = wrapped_->Make(keys::BackupMarker(options_.rules.region, labels), pkcs11::KeyType::kAes256);
+  return made || made.error().kind == ErrorKind::kConflict ? Status() : made;
+}
+
+Status ServiceStores::CollectSharedBackups(const keys::KeyRing& ring) {
+  if (!wrapped_ || replica_ != 0) return {};
+  const auto markers = wrapped_->List(keys::BackupMarkerPrefix(options_.rules.region));
+  if (!markers) return Fail(markers.error());
+  for (const std::string& marker : *markers) {
+    Status done = keys::AddToLabelFile(options_.state_dir + keys::kBackedUpKeysFile,
+                                       keys::LabelsOfBackupMarker(marker, options_.rules.region, ring.Labels()));
+    if (done) done = wrapped_->Destroy(marker);
+    if (!done) return done;
+  }
+  return {};
+}
+
+std::vector<keys::StoreContent> ServiceStores::Copies() {
+  std::vector<keys::StoreContent> stores;
+  for (auto& [name, labels] : unlisted_.LabelsByStore())
+    stores.push_back({.name = name, .protection = pkcs11::kWrapped, .labels = std::move(labels)});
+  return stores;
+}
+
+// They may hold versions that no open store has.
+Status ServiceStores::EraseCopiesOf(const std::string& label) {
+  const std::string id = keys::KeyIdOf(label);
+  return id.empty() ? Status() : unlisted_.Erase([&](const std::string& copy) { return keys::KeyIdOf(copy) == id; });
+}
+
+Status ServiceStores::CheckCopies(const keys::KeyRing& ring, const std::function<keys::ExpectedKeys()>& expected) {
+  // A KeyDestruction's status alone is no proof: the stores must have lost the key too.
+  const Status erased = unlisted_.Erase([&](const std::string& text) {
+    const keys::KeyLabel label = keys::ReadKeyLabel(text).value_or(keys::KeyLabel());
+    const kube::ObjectKey name{label.ns, label.name};
+    return ring.IsDestroyed(name, label.key_uid) &&
+           std::ranges::count(ring.KeysNamed(name), label.key_uid, &keys::KeyVersions::id) == 0;
+  });
+  std::string warning;
+  for (const keys::StoreContent& copies : Copies()) {
+    const auto needed = keys::VersionsOnlyInCopies(copies, {{.labels = ring.Labels()}}, expected());
+    if (!needed.empty())
+      warning = fmt::format(
+          "only the volume has {}, under a root key that is not configured: set keys.root or keys.formerRoots, and see "
+          "`kubectl rempart key stores`",
+          needed.front());
+  }
+  const std::scoped_lock lock(mutex_);
+  copies_warning_ = std::move(warning);
+  return erased;
+}
+
+std::string ServiceStores::Warning() {
+  if (std::string warning = all_.Warning(); !warning.empty()) return warning;
+  for (const WrappedPtr& store : roots_)
+    if (const auto expiry = FindCredentialsExpiry(store->root().credentials); expiry && clock_.Now() >= expiry->warning)
+      return fmt::format("the credentials of the root key {} expire at {}: renew them in their Secret",
+                         store->root().id, FormatTime(expiry->expires));
+  const std::shared_lock lock(mutex_);
+  return copies_warning_;
 }
 
 }  // namespace rempart

@@ -91,9 +91,10 @@ ServiceStores::ServiceStores(const KeysOptions& options, kube::Api& api, Clock& 
       plan_(keys::PlanStores(ReadStoreFlags(options, root_keys_), ReadVolume(options.state_dir))),
       pin_changed_(embedded() && AdoptPin(options.hsm, options.pin_file, options.former.pin_files)),
       hsm_(options.hsm, options.pin_file, options.state_dir + kRefusedPinFile, pkcs11::OpenToken, clock),
+      unlisted_(options.state_dir + kWrappedCopiesFolder, plan_.unlisted_copies),
       roots_(MakeWrappedStores(api)),
       wrapped_(options.root.empty() ? nullptr : roots_.front()),
-      all_(current(), clock) {
+      all_(current(), clock, [this](const std::string& label) { return EraseCopiesOf(label); }) {
   // The token may have refused the new PIN before the former one was given.
   if (embedded() && !options.former.pin_files.empty()) RemoveIfPresent(options.state_dir + kRefusedPinFile);
   // After a crash, these copies would keep keys that are destroyed later.
@@ -193,8 +194,8 @@ Status ServiceStores::MayServe() const {
 
 Status ServiceStores::WithCopyOf(const keys::TokenBackup& backup, const std::function<Status(pkcs11::Token&)>& use) {
   if (backup.wrapped()) {
-    const auto store = OpenWrappedBackup(backup);
-    return store ? use(**store) : Fail(store.error());
+    const auto opened = OpenWrappedBackup(backup);
+    return opened ? use(*opened->copy) : Fail(opened.error());
   }
   const std::string copies = options_.state_dir + kBackupCopyFolder, folder = copies + "/" + backup.folder;
   Status done = keys::WriteTokenContent(folder, backup.files);

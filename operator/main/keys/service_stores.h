@@ -4,6 +4,7 @@
 #include <functional>
 #include <mutex>
 #include <string>
+#include "operator/keys/admin/backup_loss.h"
 #include "operator/keys/admin/store_access.h"
 #include "operator/keys/hsm/hsm.h"
 #include "operator/keys/hsm/key_stores.h"
@@ -43,6 +44,16 @@ class ServiceStores final : public keys::StoreAccess {
   Status Endorse(const keys::TokenBackup& backup, bool mutual) override;
   Result<std::vector<keys::TokenBackup>> ExportWrapped() override;
   Status ImportWrapped(const keys::TokenBackup& backup, std::set<std::string> labels) override;
+  std::vector<keys::StoreContent> Copies() override;
+  Status RemoveCopies(const std::string& name) override { return unlisted_.RemoveStore(name); }
+  Status ShareBackup(const std::set<std::string>& labels) override;
+
+  // These are for the thread that maintains the service, after it has loaded the ring.
+  Status CollectSharedBackups(const keys::KeyRing& ring);
+  // Deletes the unlisted copies of keys that another replica has destroyed, and notes which others no store has.
+  Status CheckCopies(const keys::KeyRing& ring, const std::function<keys::ExpectedKeys()>& expected);
+  // What will stop keys later; "" for nothing.
+  std::string Warning();
 
  private:
   TokenAddress SoftHsmAt(const std::string& folder) const;
@@ -54,8 +65,11 @@ class ServiceStores final : public keys::StoreAccess {
   std::vector<WrappedPtr> MakeWrappedStores(kube::Api& api) const;
   void AddFormerRoots();
   Status CopyFormerRoots();
-  Result<WrappedPtr> StoreWithRoot(const std::string& id) const;
-  Result<WrappedPtr> OpenWrappedBackup(const keys::TokenBackup& backup) const;
+  struct OpenedBackup {
+    WrappedPtr copy, store;  // the second has the root key that opens it
+  };
+  Result<OpenedBackup> OpenWrappedBackup(const keys::TokenBackup& backup) const;
+  Status EraseCopiesOf(const std::string& label);
 
   // Opens a copy of the backup's token, which is in the state folder meanwhile. One thread at a time.
   Status WithCopyOf(const keys::TokenBackup& backup, const std::function<Status(pkcs11::Token&)>& use);
@@ -67,13 +81,15 @@ class ServiceStores final : public keys::StoreAccess {
   const keys::StorePlan plan_;
   const bool pin_changed_;
   keys::Hsm hsm_;
+  keys::UnlistedCopies unlisted_;
   const std::vector<WrappedPtr> roots_;  // the current one first
   const WrappedPtr wrapped_;             // the current store, or null if that is hsm_
   std::vector<WrappedPtr> uncopied_;
   keys::KeyStores all_;
   bool searched_ = false, marked_ = false;
   mutable std::shared_mutex mutex_;
-  Status may_serve_;  // guarded by mutex_
+  Status may_serve_;            // guarded by mutex_
+  std::string copies_warning_;  // guarded by mutex_
 };
 
 }  // namespace rempart

@@ -1,7 +1,7 @@
 """Random sequences of an admin's actions and disasters, against the real service.
 
 The rule: if a key's material is in a store or a backup, and nobody destroyed it, documented commands make all its ciphertexts decrypt.
-KEY_MODEL_SEEDS=1-300 runs more sequences than the default three.
+KEY_MODEL_SEEDS=1-300 runs more sequences than the default few.
 """
 import json
 import os
@@ -9,18 +9,22 @@ import random
 import re
 import shutil
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from key_installation import Installation
+from key_installation import Installation, remove_wrapped_keys
 
-from lib.api import condition, field
+from lib import etcd
+from lib.api import Objects, condition, field
 from lib.cloud_kms import CloudKms, ScalewayKms
+from lib.cluster import Cluster
 from lib.key_client import KeyServiceError, Output
 from lib.key_consents import Key, grant_roles
 from lib.nss import NssToken
+from lib.paths import temp_dir
 from lib.process import run
 from lib.tenant_keys import AES, ECDSA, configure_keys, wait_for_key
 from lib.wait import wait_until
@@ -47,9 +51,11 @@ class Model:
         self.keys: dict[str, Key] = {}
         self.outputs: list[tuple[Version, Output]] = []
         self.on_volume: set[Version] = set()
-        self.elsewhere: set[Version] = set()
+        self.in_hsm: set[Version] = set()
+        self.wrapped: set[Version] = set()  # in etcd and on the volume: each start copies them both ways
         self.destroyed: set[str] = set()
-        self.backups: dict[Path, set[Version]] = {}
+        self.forgotten: set[str] = set()  # destroyed keys whose record may be lost
+        self.backups: dict[Path, tuple[set[Version], set[Version]]] = {}
         self.serving: set[Version] = set()  # what must work without a further command
         self.pins: list[Path] = []
         self.stores: list[NssToken | str] = []  # after SoftHSM; a text is a root key
@@ -63,12 +69,12 @@ class Model:
         return Version(name, status["keyUID"], status["latestVersion"], status["versions"][0]["created"])
 
     def present(self) -> set[Version]:
-        return {one for one in self.on_volume | self.elsewhere if one.key_uid not in self.destroyed}
+        return {one for one in self.on_volume | self.in_hsm | self.wrapped if one.key_uid not in self.destroyed}
 
     def note_new_version(self, name: str, number: int) -> None:
         wait_for_key(self.api, name, number)
         version = self.latest(name)
-        (self.elsewhere if self.stores else self.on_volume).add(version)
+        (self.on_volume if not self.stores else self.wrapped if isinstance(self.stores[-1], str) else self.in_hsm).add(version)
         self.serving.add(version)
         self.outputs.append((version, self.service.use(name, NAMES[name])))
 
@@ -102,26 +108,34 @@ class Model:
             output = self.site.admin("key", "backup", "--out", self.work / f"{len(self.backups)}.backup", status=None).output
             written = re.search(r"wrote (\S+):", output)
             assert written, output
-            self.backups[Path(written[1])] = set(self.on_volume)
+            self.backups[Path(written[1])] = set(self.on_volume), set(self.wrapped)
 
     def restore(self, file: Path | None = None) -> None:
         if self.backups:
             file = file or self.rng.choice(sorted(self.backups))
             self.site.restore(file, *self.rng.choice(([], ["--force"])))
-            self.on_volume |= self.backups[file]
+            self.on_volume |= self.backups[file][0]
+            self.wrapped |= self.backups[file][1]
             self.service.login(self.api)
 
-    def lose_volume(self) -> None:
-        service, second = self.service, int(time.time())
-        service.kill()
-        self.on_volume, self.serving = set(), set()
+    def kill(self) -> None:
+        second = int(time.time())
+        self.service.kill()
         wait_until("the next second, which labels have", lambda: int(time.time()) > second)
-        self.site.start_on_empty_volume(wait=False)
+
+    def accept_lost_ledger(self) -> None:
+        service = self.service
         wait_until("the start", lambda: service.is_ready() or "--new-ledger" in service.problem())
         if refused := re.search(r"--new-ledger (\S+)", service.problem()):
             service.flags["--new-ledger"] = refused[1]
             service.restart()
         service.login(self.api)
+
+    def lose_volume(self) -> None:
+        self.kill()
+        self.on_volume, self.serving = set(), set()
+        self.site.start_on_empty_volume(wait=False)
+        self.accept_lost_ledger()
         if self.rng.random() < 0.7:
             self.restore()
             self.recover()
@@ -178,7 +192,8 @@ class Model:
 
     def check_destroyed(self) -> None:
         """Even an admin's entry does not bring them back."""
-        for uid, output in {version.key_uid: output for version, output in self.outputs if version.key_uid in self.destroyed}.items():
+        recorded = self.destroyed - self.forgotten
+        for uid, output in {version.key_uid: output for version, output in self.outputs if version.key_uid in recorded}.items():
             self.api.delete("TenantKey", output.key, "acme", missing_ok=True)
             configure_keys(self.api, returning=[{"createdUntil": "2100-01-01T00:00:00Z", "use": "FormerKey", "keyUID": uid}])
             Key(self.api, output.key, output.algorithm)
@@ -190,23 +205,114 @@ class Model:
             with suppress(KeyServiceError):
                 assert self.service.call(f"transit/{verb}/{output.key}", body)["data"].get("valid") is False
 
+    def run(self, first: list[Callable[[], None]], weights: dict[Callable[[], None], int]) -> None:
+        for step in (*first, *self.rng.choices(list(weights), list(weights.values()), k=STEPS)):
+            print(step.__name__)
+            step()
+            self.check()
+        for file in self.rng.sample(sorted(self.backups), len(self.backups)):
+            self.restore(file)
+            self.check()
+        self.recover()
+        self.check()
+        self.check_destroyed()
+        self.service.stop()
+        run("kubectl-rempart", "ledger", "verify", self.service.state / "ledger", "--key", self.service.state / "ledger.pub.pem")
+
+
+class Snapshot(NamedTuple):
+    etcd: Path
+    volume: Path
+    objects: Objects  # as Velero saves them
+    flags: dict[str, object]  # the StatefulSet's
+    keys: dict[str, Key]
+    on_volume: set[Version]
+    wrapped: set[Version]
+
+
+class ModelWithRestores(Model):
+    """Adds snapshots. Each restore takes a random one, and is followed by a restart."""
+
+    def __init__(self, cluster: Cluster, site: Installation, rng: random.Random, work: Path, kms: CloudKms) -> None:
+        super().__init__(site, rng, work, kms)
+        self.cluster = cluster
+        self.snapshots: list[Snapshot] = []
+
+    def take_snapshots(self) -> None:
+        volume = temp_dir("volume")
+        self.service.stop()
+        for folder in (self.service.hsm.tokens, self.service.state):
+            shutil.copytree(folder, volume / folder.name)
+        self.service.start()
+        objects = [one | {"metadata": {key: one["metadata"][key] for key in ("name", "labels")}} for one in self.api.items("WrappedKey")]
+        self.snapshots.append(Snapshot(etcd.save(self.cluster), volume, objects, dict(self.service.flags), dict(self.keys), set(self.on_volume),
+                                       set(self.wrapped)))
+
+    def restore_etcd(self) -> None:
+        """The service starts once with the snapshot's flags, until the current values are applied again."""
+        service, snapshot, flags = self.service, self.rng.choice(self.snapshots), self.service.flags
+        self.kill()
+        etcd.restore(self.cluster, snapshot.etcd)
+        if snapshot.flags != flags:
+            service.flags = snapshot.flags
+            service.start(wait=False)
+            wait_until("the start", lambda: re.search("^$|ledger|PIN|wrong HSM token|restore a backup", service.problem()))
+            service.stop()
+            service.flags = flags
+        service.start()
+        service.restart()
+        service.login(self.api)
+        self.wrapped |= snapshot.wrapped
+        self.forgotten |= self.destroyed
+        self.serving = {one for one in self.serving if self.keys.get(one.name) is snapshot.keys.get(one.name)}
+        self.check()
+        self.recover()
+
+    def restore_volume(self) -> None:
+        snapshot = self.rng.choice(self.snapshots)
+        self.kill()
+        for folder in (self.service.hsm.tokens, self.service.state):
+            shutil.rmtree(folder)
+            shutil.copytree(snapshot.volume / folder.name, folder)
+        self.service.start(wait=False)
+        self.accept_lost_ledger()
+        self.service.restart()
+        self.on_volume = set(snapshot.on_volume)
+        self.wrapped |= snapshot.wrapped
+        self.recover()
+
+    def restore_into_new_cluster(self) -> None:
+        """The new cluster's service runs already when the objects are created. Those that exist are skipped."""
+        snapshot = self.rng.choice(self.snapshots)
+        self.kill()
+        self.api.delete("TenantKey", "", "acme")
+        self.api.delete("KeyDestruction", "")
+        remove_wrapped_keys(self.api)
+        self.site.start_on_empty_volume(wait=False)
+        self.accept_lost_ledger()
+        present = {one["metadata"]["name"] for one in self.api.items("WrappedKey")}
+        for one in snapshot.objects:
+            if one["metadata"]["name"] not in present:
+                self.api.create(one)
+        self.service.restart()
+        self.on_volume, self.wrapped = set(), set(snapshot.wrapped)
+        self.forgotten |= self.destroyed
+        self.recover()
+
 
 @pytest.mark.parametrize("seed", sorted({*range(FIRST, LAST + 1), ROOT_AFTER_HSM_AND_LOST_VOLUME}))
 def test_what_was_encrypted_stays_readable(site: Installation, work: Path, cleanup: ExitStack, seed: int) -> None:
     grant_roles(site.api)
-    rng = random.Random(seed)
-    model = Model(site, rng, work, cleanup.enter_context(ScalewayKms()))
-    weights = {model.create: 2, model.encrypt: 1, model.rotate: 5, model.back_up: 5, model.lose_volume: 3, model.restore: 2, model.recover: 1,
-               model.change_pin: 1, model.change_store: 2, model.destroy: 1, model.restart: 1}
-    for step in (model.create, model.back_up, *rng.choices(list(weights), list(weights.values()), k=STEPS)):
-        print(step.__name__)
-        step()
-        model.check()
-    for file in rng.sample(sorted(model.backups), len(model.backups)):
-        model.restore(file)
-        model.check()
-    model.recover()
-    model.check()
-    model.check_destroyed()
-    site.service.stop()
-    run("kubectl-rempart", "ledger", "verify", site.service.state / "ledger", "--key", site.service.state / "ledger.pub.pem")
+    model = Model(site, random.Random(seed), work, cleanup.enter_context(ScalewayKms()))
+    model.run([model.create, model.back_up],
+              {model.create: 2, model.encrypt: 1, model.rotate: 5, model.back_up: 5, model.lose_volume: 3, model.restore: 2, model.recover: 1,
+               model.change_pin: 1, model.change_store: 2, model.destroy: 1, model.restart: 1})
+
+
+@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+def test_what_was_encrypted_survives_restores(cluster: Cluster, site: Installation, work: Path, cleanup: ExitStack, seed: int) -> None:
+    grant_roles(site.api)
+    model = ModelWithRestores(cluster, site, random.Random(seed), work, cleanup.enter_context(ScalewayKms()))
+    model.run([model.create, model.take_snapshots],
+              {model.create: 1, model.rotate: 5, model.back_up: 1, model.change_store: 3, model.destroy: 1, model.take_snapshots: 3,
+               model.restore_etcd: 2, model.restore_volume: 1, model.restore_into_new_cluster: 1})

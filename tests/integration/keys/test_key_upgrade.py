@@ -5,18 +5,26 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from key_installation import remove_wrapped_keys
 
 from lib import etcd, ledger
 from lib.api import Api, Object, Objects
 from lib.cluster import Cluster
 from lib.key_client import RETRIABLE, KeyServiceError
 from lib.key_service import KeyService
+from lib.nss import NssToken
 from lib.paths import ROOT
 from lib.softhsm import SoftHsm
 from lib.tenant_keys import configure_keys, wait_for_key
 from lib.wait import wait_until
 
 GOLDEN = ROOT / "tests/golden"
+
+
+def replay(api: Api, service: KeyService, folder: Path) -> None:
+    service.login(api)
+    for request in map(json.loads, (folder / "requests.jsonl").read_text().splitlines()):
+        assert request["data"].items() <= service.call(request["path"], request["body"])["data"].items(), request
 
 
 class Upgrade:
@@ -40,9 +48,7 @@ class Upgrade:
         self.replay()
 
     def replay(self) -> None:
-        self.service.login(self.api)
-        for request in self.requests:
-            assert request["data"].items() <= self.service.call(request["path"], request["body"])["data"].items(), request
+        replay(self.api, self.service, self.folder)
 
     def assert_ledger_continues(self, before: bytes) -> None:
         state = self.service.state
@@ -115,3 +121,25 @@ def test_old_backup_restores_and_old_certificate_verifies(cluster: Cluster, upgr
     wait_until("the restore", lambda: ledger.records(service.state, event="destroyed-key-restored"), retry=(OSError,))
     service.wait_until_ready()
     upgrade.replay()
+
+
+def test_old_wrapped_keys_their_ledger_and_their_backup_open(cluster: Cluster, api: Api, stopped_service: KeyService) -> None:
+    service, folder, root = stopped_service, GOLDEN / "wrapped-v1", NssToken()
+    shutil.copytree(folder / "root", root.folder, dirs_exist_ok=True)
+    shutil.copytree(folder / "state", service.state, dirs_exist_ok=True)
+    etcd.write(cluster, {key: json.dumps(one).encode() for key, one in json.loads((folder / "etcd.json").read_text()).items()})
+    service.flags["--root"] = root.uri.replace("?", ";object=root?")
+    service.start()
+    replay(api, service, folder)
+    service.stop()
+    assert json.loads(ledger.verify(service.state, flags=("-o", "json")).stdout)["first"] == 1
+    assert not ledger.records(service.state, reason="AnchorRestored") + ledger.records(service.state, event="new-ledger")
+
+    remove_wrapped_keys(api)
+    shutil.rmtree(service.state)
+    service.state.mkdir()
+    service.start(wait=False)
+    wait_until("the start", lambda: "restore a backup" in service.problem())
+    cluster.rempart("key", "restore", folder / "keys.backup", "--address", f"https://{service.host}:{service.port}", "--ca-file", service.ca)
+    service.wait_until_ready()
+    replay(api, service, folder)

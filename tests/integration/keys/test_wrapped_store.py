@@ -4,11 +4,13 @@ import json
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 
 import pytest
 from key_installation import Installation, remove_wrapped_keys
+from key_warnings import wait_for_warning
 
 from lib.api import VERSION, Api
 from lib.cloud_kms import CloudKms, OvhKms, ScalewayKms
@@ -52,6 +54,10 @@ def second_replica(site: Installation, cleanup: ExitStack) -> KeyService:
 
 def labels(api: Api, name: str) -> list[str]:
     return [one["spec"]["label"] for one in api.items("WrappedKey") if f"/acme/{name}/" in one["spec"]["label"]]
+
+
+def copies(service: KeyService, name: str) -> list[Path]:
+    return [file for file in service.state.glob("wrapped/*/*") if f"/acme/{name}/" in file.read_text()]
 
 
 def test_replicas_share_sessions_and_never_give_a_version_twice(api: Api, site: Installation, cleanup: ExitStack) -> None:
@@ -105,7 +111,7 @@ def test_keys_outlast_an_unavailable_root_for_the_grace_period(site: Installatio
     assert AT_RISK not in service.metrics()
 
 
-def test_root_changes_and_a_destruction_reaches_the_former_roots_copy(api: Api, site: Installation, kms: CloudKms, root: str,
+def test_root_changes_and_a_destruction_reaches_the_former_roots_copy(api: Api, site: Installation, kms: CloudKms, root: str, backup: Path,
                                                                       cleanup: ExitStack) -> None:
     service, key, outputs = site.service, Key(api, "orders"), [site.service.use(*one) for one in SAMPLE_KEYS.items()]
     key.prepare()
@@ -120,9 +126,11 @@ def test_root_changes_and_a_destruction_reaches_the_former_roots_copy(api: Api, 
     service.flags["--former-root"] = kms.root_uri(root)
     service.restart()
     assert "not needed" in site.admin("key", "stores").stdout
+    site.admin("key", "backup", "--out", backup)
     del service.flags["--former-root"]
     kms.delete(root)
     service.restart()
+    assert "It has every key" in site.admin("key", "backup", "--verify", backup).stdout
     stopped.flags["--root"] = new
     stopped.start()
     stopped.assert_valid(*outputs)
@@ -130,6 +138,9 @@ def test_root_changes_and_a_destruction_reaches_the_former_roots_copy(api: Api, 
     assert len(labels(api, "orders")) == 2
     key.destroy()
     assert not labels(api, "orders")
+    for replica in (service, stopped):  # whichever did not destroy it would notice within a minute
+        replica.restart()
+    wait_until("the volumes' copies to be deleted", lambda: not copies(service, "orders") + copies(stopped, "orders"), 20)
     assert b"every root key" in base64.b64decode(json.loads(key.approval()["status"]["certificate"])["payload"])
 
 
@@ -196,4 +207,63 @@ def test_volume_brings_back_a_lost_object_but_not_a_destroyed_one(api: Api, site
     second.start()
     second.assert_valid(output)
     assert labels(api, "payments") and not labels(api, "orders")
-    assert not [file for one in (site.service, second) for file in one.state.glob("wrapped/*/*") if "/orders/" in file.read_text()]
+    assert not copies(site.service, "orders") and not copies(second, "orders")
+
+
+def test_root_key_at_a_new_address_opens_keys_and_backups(site: Installation, kms: CloudKms, root: str, backup: Path) -> None:
+    service, output = site.service, site.service.use("payments")
+    site.admin("key", "backup", "--out", backup)
+    kms.keys_path = kms.keys_path.replace("v1alpha1", "v1")
+    service.flags["--root"] = kms.root_uri(root.replace("v1alpha1", "v1"))
+    service.restart()
+    service.assert_valid(output)
+    site.admin("key", "backup", "--verify", backup)
+
+
+def test_change_of_flags_keeps_the_only_copy_until_an_admin_removes_it(api: Api, site: Installation, kms: CloudKms) -> None:
+    service = site.service
+    service.stop()
+    remove_wrapped_keys(api)
+    shutil.rmtree(service.state / "ledger")
+    service.flags |= {"--root": kms.root_uri(kms.create_key())}
+    api.delete("TenantKey", "", "acme")
+    service.start()
+    assert "only the volume has acme/payments version 1" in wait_for_warning(api, service, "hsm")
+    (store,) = (one["name"] for one in json.loads(site.admin("key", "stores", "-o", "json").stdout)["stores"] if one.get("rootKeyMissing"))
+    assert "acme/payments version 1" in site.admin("key", "remove-store", store, status=2).stderr
+    assert copies(service, "payments")
+    site.change_stores("remove-store", store, "--force")
+    assert not copies(service, "payments")
+
+
+def test_new_versions_follow_the_providers_rotation(api: Api, site: Installation, kms: ScalewayKms) -> None:
+    service, output = site.service, site.service.use("payments")
+    kms.rotate()
+    wait_until("the new wrapping key", lambda: "the root key was rotated" in service.process.output())
+    service.rotate("payments")
+    stored = {one["spec"]["label"].split("/")[6]: one["spec"] for one in api.items("WrappedKey") if "/acme/payments/" in one["spec"]["label"]}
+    assert {number: kms.version_of(spec["wrappingKey"]) for number, spec in stored.items()} == {"1": 1, "2": 2}
+    service.restart()
+    service.assert_valid(output, service.use("payments"))
+
+
+def test_expiring_credentials_are_announced(api: Api, site: Installation, kms: CloudKms, root: str) -> None:
+    end = (datetime.now(UTC) + timedelta(days=2)).strftime("%FT%TZ")
+    (kms.credentials / "expires").write_text(end + "\n")
+    assert f"expire at {end}" in wait_for_warning(api, site.service, "hsm")
+    assert f"limited  credentials  they expire at {end}" in run("rempart-keys", "check-hsm", "--root", kms.root_uri(root)).stdout
+
+
+def test_backup_from_another_replica_counts(site: Installation, backup: Path, cleanup: ExitStack) -> None:
+    second = second_replica(site, cleanup)
+    first_flags, site.connection_flags = site.connection_flags, ("--address", f"https://127.0.0.1:{second.port}", "--ca-file", second.ca)
+    site.admin("key", "backup", "--out", backup)
+    site.connection_flags = first_flags
+    site.service.restart()  # or it learns of it within a minute
+    wait_until("the backup to count", lambda: "rempart_keys_versions_without_backup 0\n" in site.service.metrics(), 20)
+    site.admin("key", "backup", "--verify", backup)
+
+
+def test_longest_region_name_fits_ovhclouds_context() -> None:
+    with OvhKms() as kms:
+        run("rempart-keys", "check-hsm", "--root", kms.root_uri(kms.create_key()), "--region", "r" * 63)

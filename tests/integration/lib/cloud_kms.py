@@ -64,7 +64,7 @@ class CloudKms(ThreadingTCPServer, ABC):
         self.rate_limited = 0  # that many next requests get 429
         self.requests = 0
         self.lock = threading.Lock()
-        self._keys_path = keys_path
+        self.keys_path = keys_path  # a change moves all keys to a new address
         self._states: dict[str, str] = {}
         self._plaintexts: dict[tuple[str, str, bytes], bytes] = {}  # by key, ciphertext and associated data
         self._connections: list[socket.socket] = []
@@ -86,7 +86,7 @@ class CloudKms(ThreadingTCPServer, ABC):
         self._peer = threading.local()
 
     def create_key(self) -> str:
-        url = f"https://127.0.0.1:{self.server_address[1]}{self._keys_path}{uuid4()}"
+        url = f"https://127.0.0.1:{self.server_address[1]}{self.keys_path}{uuid4()}"
         self.enable(url)
         return url
 
@@ -110,7 +110,7 @@ class CloudKms(ThreadingTCPServer, ABC):
     def answer(self, method: str, path: str, headers: Message, body: bytes) -> Answer:
         """Assumed: the order of the checks, and that a body must be declared as JSON."""
         self.requests += 1
-        key, _, operation = path.removeprefix(self._keys_path).partition("/")
+        key, _, operation = path.removeprefix(self.keys_path).partition("/")
         if self.unavailable:
             return self._error("unavailable", key)
         if self.rate_limited > 0:
@@ -183,6 +183,7 @@ class OvhKms(CloudKms):
 
     ENABLED, DISABLED = "active", "deactivated"
     MAX_PLAINTEXT = 4095  # "less than 4 kB"; both exact bounds are assumed
+    max_context = 64
 
     def __init__(self, client_certificate: bool = False) -> None:
         super().__init__(f"/api/{uuid4()}/v1/servicekey/", client_certificate)
@@ -191,7 +192,10 @@ class OvhKms(CloudKms):
         return headers["Authorization"] == f"Bearer {self._token}"
 
     def _associated_data(self, request: Json) -> bytes:
-        return (request.get("context") or "").encode()  # text, not base64
+        context = request.get("context") or ""  # text, not base64
+        if len(context) > self.max_context:
+            raise ValueError("the context is too long")
+        return context.encode()
 
     def _ciphertext(self, key: str, size: int) -> str:
         # A JWE. Assumed: its compact form and its header.
@@ -224,7 +228,22 @@ class ScalewayKms(CloudKms):
 
     def __init__(self, region: str = "fr-par") -> None:
         super().__init__(f"/key-manager/v1alpha1/regions/{region}/keys/")
-        self.region, self._project = region, str(uuid4())
+        self.region, self._project, self._version = region, str(uuid4()), 1
+
+    def rotate(self) -> None:
+        """Gives every key a new version, and encrypts nothing again."""
+        self._version += 1
+
+    @staticmethod
+    def version_of(ciphertext: str) -> int:
+        """Assumed: that the recorded ciphertexts' first bytes, 1 0 0 0 1, end with the version."""
+        return int.from_bytes(b64decode(ciphertext)[1:5])
+
+    def _decrypt(self, key: str, request: Json) -> Answer:
+        status, answer = super()._decrypt(key, request)
+        if status == 200 and answer and self.version_of(request["ciphertext"]) < self._version:
+            answer["ciphertext"] = (self._encrypt(key, request | {"plaintext": answer["plaintext"]})[1] or {})["ciphertext"]
+        return status, answer
 
     def schedule_deletion(self, url: str) -> None:
         """What the provider's DELETE does. For seven days the key can be read and restored (`enable`), and then it is gone (`delete`)."""
@@ -245,13 +264,13 @@ class ScalewayKms(CloudKms):
         return b64decode(request.get("associated_data") or "", validate=True)
 
     def _ciphertext(self, key: str, size: int) -> str:
-        return b64encode(b"\1\0\0\0\1" + secrets.token_bytes(12 + size + 16)).decode()
+        return b64encode(b"\1" + self._version.to_bytes(4) + secrets.token_bytes(12 + size + 16)).decode()
 
     def _describe(self, key: str, state: str) -> Json:
         date = "2026-01-01T00:00:00.000000Z"
         return {"srn": f"srn://key-manager.scw.eu/regions/{self.region}/keys/{key}", "id": key, "project_id": self._project, "name": "root",
-                "usage": {"symmetric_encryption": "aes_256_gcm"}, "state": state, "rotation_count": 1, "created_at": date, "updated_at": date,
-                "protected": False, "locked": False, "description": None, "tags": [], "rotated_at": date, "rotation_policy": None,
+                "usage": {"symmetric_encryption": "aes_256_gcm"}, "state": state, "rotation_count": self._version, "created_at": date,
+                "updated_at": date, "protected": False, "locked": False, "description": None, "tags": [], "rotated_at": date, "rotation_policy": None,
                 "origin": "scaleway_kms", "deletion_requested_at": date if state == "scheduled_for_deletion" else None,
                 "protection_level": "software", "region": self.region}
 

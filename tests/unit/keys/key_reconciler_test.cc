@@ -34,8 +34,8 @@ class KeyReconcilerTest : public ::testing::Test {
     replica_ = std::make_unique<test::KeyReplica>(token_, api_, clock_, ++starts_);
     journal_ = std::make_unique<KeyJournal>(state_.path() + "/tenant-keys", "france");
     reconciler_ = std::make_unique<KeyReconciler>(KeyReconcilerDeps{
-        replica_->facts, replica_->ring, replica_->resolver, replica_->creator, *journal_, uses_, api_, context_,
-        clock_, Rules{"france", true}, 0,
+        replica_->facts, replica_->ring, replica_->resolver, replica_->creator, *journal_, states_, uses_, api_,
+        context_, clock_, Rules{"france", true}, 0,
         [this](const LedgerEntry& entry) { records_.push_back(entry.event + " " + entry.operation + entry.reason); },
         [this](const kube::ObjectKey& key) { enqueued_.push_back(key.name); }});
   }
@@ -63,6 +63,7 @@ class KeyReconcilerTest : public ::testing::Test {
   test::FakeToken token_;
   test::FakeTenantKeys api_;
   kube::test::TempDir state_;
+  KeyStates states_{state_ / "key-states", 0};
   UseCounts uses_;
   Context context_;
   std::uint64_t starts_ = 0;

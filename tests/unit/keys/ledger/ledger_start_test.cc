@@ -38,9 +38,10 @@ class LedgerStartTest : public ::testing::Test {
   Result<std::unique_ptr<Ledger>> Start(const std::vector<std::string>& new_ledger = {}) {
     LedgerOptions options = Signing(segment_bytes);
     options.anchor = anchor;
-    options.verify = [](std::string_view line) -> Status {
-      const auto checkpoint = VerifyCheckpoint(line, {&SigningKey().public_key(), 1});
-      return checkpoint ? Status() : Fail(checkpoint.error());
+    options.verify = [](std::string_view line) -> Result<WallTime> {
+      const auto signed_one = VerifyCheckpoint(line, {&SigningKey().public_key(), 1});
+      if (!signed_one) return Fail(signed_one.error());
+      return signed_one->checkpoint.time;
     };
     return StartLedger({dir.path(), "france", new_ledger}, options, clock, metrics);
   }
@@ -212,6 +213,39 @@ TEST_F(LedgerStartTest, NewLedgerWorksOnceAndKeepsTheFormer) {
   dir.Write(first, "damaged\n");
   EXPECT_FALSE(Start({value}));
   EXPECT_EQ(Former().size(), 1U);
+}
+
+TEST_F(LedgerStartTest, ARestoredAnchorIsAcceptedAndATruncatedLedgerIsNot) {
+  segment_bytes = 1;
+  RunOnce();
+  const Anchor restored = anchor->saved.value();
+  for (int i = 0; i < 3; ++i) {
+    clock.Advance(1h);
+    RunOnce();
+  }
+  while (Segments().size() > 3) fs::remove(Segments().front());  // compressed, or pruned
+  for (const WallTime saved : {restored.saved, WallTime()}) {
+    anchor->saved = {restored.head, true, saved};
+    clock.Advance(1h);
+    RunOnce();
+  }
+  EXPECT_THAT(All(), AllOf(HasSubstr("AnchorRestored"), HasSubstr(R"("former":")" + ToText(restored.head))));
+  fs::remove(Segments().back());
+  ExpectRefused("its anchor in the HSM names record");
+}
+
+TEST_F(LedgerStartTest, TheAnchorOfAnEarlierLedgerStopsNothingAndThatLedgerCannotComeBack) {
+  RunOnce(20);
+  const Anchor former = anchor->saved.value();
+  fs::rename(dir / "ledger", dir / "old");
+  clock.Advance(1h);
+  ASSERT_TRUE(Start({ExpectRefused("is empty")}));
+  anchor->saved = former;
+  clock.Advance(1h);
+  RunOnce();
+  fs::remove_all(dir / "ledger");
+  fs::rename(dir / "old", dir / "ledger");
+  ExpectRefused("record");
 }
 
 TEST_F(LedgerStartTest, ADamagedLedgerWithoutAnAnchorCanBeSetAside) {

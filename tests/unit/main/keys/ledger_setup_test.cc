@@ -38,6 +38,22 @@ TEST(HsmAnchor, RenamesTheOlderOfTwoMarkers) {
   EXPECT_EQ(token.labels().size(), 2U);
 }
 
+TEST(HsmAnchor, KeepsTheMarkersThatARestoreAddsAndPrefersItsOwn) {
+  keys::test::FakeToken token;
+  const WallTime now = std::chrono::sys_days(std::chrono::year(2027) / 1 / 1);
+  const auto save = [&](std::uint64_t number) {
+    return keys::HsmAnchor(token, "france", 0).Save({At(number).head, false, now});
+  };
+  ASSERT_TRUE(save(1));
+  const std::string restored = "rempart-anchor/france/0/70000/closed/900000:" + std::string(64, 'b');
+  ASSERT_TRUE(token.Make(restored, pkcs11::KeyType::kAes256));
+  ASSERT_TRUE(save(2));
+  const keys::Anchor loaded = keys::HsmAnchor(token, "france", 0).Load().value().value();
+  EXPECT_EQ(loaded.head.number, 2U);
+  EXPECT_GE(loaded.saved, now);
+  EXPECT_THAT(token.labels(), testing::Contains(restored));
+}
+
 TEST(HsmAnchor, RecoversFromALostAnswer) {
   keys::test::FakeToken token;
   keys::HsmAnchor anchor(token, "france", 0);

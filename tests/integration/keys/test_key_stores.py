@@ -100,7 +100,7 @@ def test_lost_version_is_unavailable_until_it_is_retired(api: Api, cluster: Clus
     service, old = site.service, site.service.use("payments")
     move(site)
     service.rotate("payments")
-    site.change_stores("remove-store", "softhsm", "--force")
+    assert "the logins of these pods have ended" in site.change_stores("remove-store", "softhsm", "--force")
     api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="OlderKeyMissing")
     service.login(api)
     with pytest.raises(TemporaryError, match=r"version 1 .* is missing from the HSM"):

@@ -267,3 +267,16 @@ def test_backup_from_another_replica_counts(site: Installation, backup: Path, cl
 def test_longest_region_name_fits_ovhclouds_context() -> None:
     with OvhKms() as kms:
         run("rempart-keys", "check-hsm", "--root", kms.root_uri(kms.create_key()), "--region", "r" * 63)
+
+
+def test_root_key_is_reached_through_a_proxy(kms: CloudKms, root: str) -> None:
+    proxy = root[:root.index("/key-manager")]
+    env = {"HTTPS_PROXY": proxy.replace("https", "http"), "NO_PROXY": "localhost"}
+    run("rempart-keys", "check-hsm", "--root", kms.root_uri(root.replace(proxy, "https://servers.example")), env=env)
+    assert set(kms.tunnels) == {"servers.example:443"}
+
+
+def test_slow_provider_delays_the_start_and_no_request(site: Installation, kms: CloudKms) -> None:
+    kms.latency = 5
+    site.service.restart()
+    site.service.assert_valid(site.service.use("payments"))

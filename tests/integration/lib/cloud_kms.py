@@ -63,6 +63,7 @@ class CloudKms(ThreadingTCPServer, ABC):
         self.unavailable = False  # every request gets 503
         self.rate_limited = 0  # that many next requests get 429
         self.requests = 0
+        self.tunnels: list[str] = []  # the targets of CONNECT requests
         self.lock = threading.Lock()
         self.keys_path = keys_path  # a change moves all keys to a new address
         self._states: dict[str, str] = {}
@@ -161,6 +162,9 @@ class CloudKms(ThreadingTCPServer, ABC):
 
     def finish_request(self, request: Any, client_address: Any) -> None:
         """Runs in the connection's thread, so a stalled handshake delays nobody else."""
+        if request.recv(1, socket.MSG_PEEK) == b"C":  # as a proxy, whose every tunnel leads here
+            self.tunnels.append(request.recv(4096).split()[1].decode())
+            request.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
         with suppress(OSError), self._tls.wrap_socket(request, server_side=True) as connection:
             self._connections.append(connection)
             self._peer.certificate = connection.getpeercert()

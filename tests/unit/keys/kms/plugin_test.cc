@@ -251,6 +251,24 @@ TEST_F(KmsPlugin, AnOlderTokenDecryptsButNeverEncrypts) {
   EXPECT_EQ(a_.Says(), newer.key_id);
 }
 
+TEST_F(KmsPlugin, AMissedRotationStopsEncryptionAndAForeignKeyDoesNot) {
+  const Encrypted own = a_.Encrypt();
+  const std::string random = own.key_id.substr(own.key_id.rfind('-') + 1);
+  const auto request = [&](const std::string& id) {
+    Encrypted other = own;
+    other.key_id = id;
+    EXPECT_NE(a_.Decrypt(other), kSeed);
+    clock_.Advance(std::chrono::minutes(1));
+    a_.plugin->Maintain();
+  };
+  request("rempart-v2-0000000000000000");
+  EXPECT_EQ(a_.Says(), own.key_id);
+  request("rempart-v2-" + random);
+  EXPECT_THAT(a_.Says(), HasSubstr("the token is an older copy"));
+  EXPECT_FALSE(a_.plugin->Encrypt(kSeed, "uid"));
+  EXPECT_EQ(a_.Decrypt(own), kSeed);
+}
+
 TEST_F(KmsPlugin, ADamagedStateFileStopsInitButNotTheCluster) {
   const std::string key_id = a_.Says(), file = a_.options.state_dir + "/known-keys.json";
   ASSERT_TRUE(WriteFile(file, "{"));

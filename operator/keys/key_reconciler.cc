@@ -98,10 +98,10 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
   const WallTime now = deps_.clock.Now();
   KeyPlan plan = PlanKey(*observed, now);
   // Another replica may know more: of a grant, or of a restored key. Else the two would rewrite the status in turn.
-  if (observed->ring_loaded && Contradicts(plan, *key)) {
-    if (Status loaded = deps_.ring.LoadNamed(context.key()); !loaded) return Fail(std::move(loaded).error());
-    if (deps_.ring.KeysNamed(context.key()) != observed->stored_keys) return kube::Outcome::Requeue(kAfterRecovery);
-  }
+  // During a destruction, the list could bring back a version that has just been deleted.
+  if (observed->ring_loaded && !key->IsDisabled() && Contradicts(plan, *key) && deps_.ring.LoadNamed(context.key()) &&
+      deps_.ring.KeysNamed(context.key()) != observed->stored_keys)
+    return kube::Outcome::Requeue(kAfterRecovery);
   Result<kube::Outcome> outcome = kube::Outcome::AwaitChange();
   if (plan.make || plan.rotate) {
     const auto creation = Create(key, plan.make ? 0 : plan.versions->latest().version);

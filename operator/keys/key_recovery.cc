@@ -70,8 +70,9 @@ Status KeyReconciler::RestoreSpec(const api::TenantKey& stricter, kube::Reconcil
   patch["metadata"]["resourceVersion"] = std::to_string(meta.resource_version);
   if (stricter.min_version > 1) patch["spec"]["minVersion"] = stricter.min_version;
   if (!stricter.disabled_versions.empty()) patch["spec"]["disabledVersions"] = stricter.disabled_versions;
+  // A shutdown must not cancel it: it could still be applied, and would then lack its record.
   const auto reply =
-      deps_.api.Patch(api::kTenantKeys, meta.key, kube::PatchType::kMerge, CompactJson(patch), false, context.stop());
+      deps_.api.Patch(api::kTenantKeys, meta.key, kube::PatchType::kMerge, CompactJson(patch), false, {});
   if (!reply)
     return Fail(Error(reply.error()).While("retire and disable the versions of " + meta.key.ToString() + " again"));
   const std::string restored = CompactJson(patch["spec"]);

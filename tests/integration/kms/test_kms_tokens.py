@@ -131,7 +131,7 @@ def test_rebuilt_node_learns_from_the_api_server_that_its_backup_lacks_a_key(plu
         assert "has no key" in rebuilt.call("Decrypt", bytes(60), b"uid", second.encode())
         listed = rebuilt.problem()
         assert not listed["healthy"] and second in listed["problem"]
-        assert [one["state"] for one in listed["versions"]] == ["Current", "Missing"]
+        assert [one["state"] for one in listed["versions"]] == ["DecryptOnly", "Missing"]
         for command in ("list", "init", "rotate", "recover"):
             assert second in rebuilt.failure(command)
         rebuilt.command("recover", second)

@@ -21,7 +21,8 @@ class Zot:
         self._data, passwords = self._folder / "data", self._folder / "htpasswd"
         hashed = {user: run("openssl", "passwd", "-5", f"{user}-secret").stdout for user in actions}
         passwords.write_text("".join(f"{user}:{one}" for user, one in hashed.items()))
-        policies = [{"users": [user], "actions": ["read", *(["create", "update", "delete"] if "push" in one else [])]} for user, one in actions.items()]
+        policies = [{"users": [user], "actions": ["read", *(["create", "update", "delete"] if "push" in one else [])]}
+                    for user, one in actions.items()]
         self._http = {"address": "127.0.0.1", "tls": {"cert": str(tls[0]), "key": str(tls[1])}, "compat": ["docker2s2"],
                       "auth": {"htpasswd": {"path": str(passwords)}}, "accessControl": {"repositories": {"**": {"policies": policies}}}}
         self._start(0, {"gc": False})

@@ -98,25 +98,29 @@ Verdict Active(const KeyObservation& observed, const KeyChoice& choice, Language
     message += Say(language, "; tokens are accepted from any address (--check-addresses=false)",
                    " ; les jetons sont acceptés depuis n'importe quelle adresse (--check-addresses=false)");
   }
-  if (observed.hides_key) {
-    const std::string entry = fmt::format("{{createdUntil: \"{}\", use: FormerKey}}", FormatTime(key.meta.created));
-    message += Say(
-        language,
-        "; a restore brought an earlier key of this name, whose data does not decrypt yet. An admin of the region must "
-        "add this entry to spec.tenantKeys.returning of the SovereignRegion {}: {}. For several earlier keys, or to "
-        "keep none, see docs/disaster-recovery.md",
-        " ; une restauration a ramené une ancienne clé de ce nom, dont les données ne se déchiffrent pas encore. Un "
-        "administrateur de la région doit ajouter cette entrée à spec.tenantKeys.returning de la SovereignRegion {} : "
-        "{}. Pour plusieurs anciennes clés, ou pour n'en garder aucune, voir docs/disaster-recovery.md",
-        observed.rules.region, entry);
-    return {Verdict::Kind::kReady, "Active", kHidesRestoredKey, std::move(message), stored_key};
-  }
   // It still encrypts, so it stays Ready. The reason fails the check local-keys until those versions are back or
   // retired.
   const auto unretired =
       std::ranges::count_if(stored_key->versions, [&](const auto& one) { return one.version >= key.min_version; });
   const bool complete = unretired > stored_key->latest().version - key.min_version;
   return {Verdict::Kind::kReady, "Active", complete ? "Active" : "OlderKeyMissing", std::move(message), stored_key};
+}
+
+Verdict WithHiddenKey(Verdict verdict, const KeyObservation& observed, Language language) {
+  if (!observed.hides_key) return verdict;
+  const std::string entry =
+      fmt::format("{{createdUntil: \"{}\", use: FormerKey}}", FormatTime(observed.key->meta.created));
+  verdict.message += Say(
+      language,
+      "; a restore brought an earlier key of this name, whose data does not decrypt yet. An admin of the region must "
+      "add this entry to spec.tenantKeys.returning of the SovereignRegion {}: {}. For several earlier keys, or to "
+      "keep none, see docs/disaster-recovery.md",
+      " ; une restauration a ramené une ancienne clé de ce nom, dont les données ne se déchiffrent pas encore. Un "
+      "administrateur de la région doit ajouter cette entrée à spec.tenantKeys.returning de la SovereignRegion {} : "
+      "{}. Pour plusieurs anciennes clés, ou pour n'en garder aucune, voir docs/disaster-recovery.md",
+      observed.rules.region, entry);
+  verdict.reason = kHidesRestoredKey;
+  return verdict;
 }
 
 // The HSM lacks the latest versions. The others stay usable, and no new version takes a missing one's place.
@@ -272,7 +276,8 @@ std::optional<Verdict> EvaluateKey(const KeyObservation& observed, KeyPlan& plan
   const KeyChoice choice = ChooseKeyVersions(key, observed.stored_keys, observed.region.get(), status);
   switch (choice.answer) {
     case KeyChoice::Answer::kHas:
-      return choice.behind ? Behind(*choice.versions, status.latest, language) : Active(observed, choice, language);
+      return choice.behind ? Behind(*choice.versions, status.latest, language)
+                           : WithHiddenKey(Active(observed, choice, language), observed, language);
     case KeyChoice::Answer::kWaits:
       return UsedBefore(observed, language);
     case KeyChoice::Answer::kFormerMissing:

@@ -29,6 +29,7 @@ struct KeyObservation {
   std::map<std::string, std::string> public_keys;  // PEM by label, where available
   KeyUses uses;                                    // since the status was written
   std::optional<Error> creation_error;             // why a version could not be created just now
+  bool takes_hidden_key = false;                   // see IsGivenHiddenKey
   bool hides_key = false;                          // see FindHiddenKeys
 };
 

@@ -103,7 +103,9 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
       deps_.ring.KeysNamed(context.key()) != observed->stored_keys)
     return kube::Outcome::Requeue(kAfterRecovery);
   Result<kube::Outcome> outcome = kube::Outcome::AwaitChange();
-  if (plan.make || plan.rotate) {
+  if (observed->takes_hidden_key) {
+    outcome = kube::Outcome::Requeue(kAfterRecovery);  // the status comes first, since the rest follows from it
+  } else if (plan.make || plan.rotate) {
     const auto creation = Create(key, plan.make ? 0 : plan.versions->latest().version);
     if (creation && (plan.make || !creation->waiting)) return creation->outcome;
     outcome = creation ? Result<kube::Outcome>(creation->outcome) : Fail(creation.error());
@@ -115,7 +117,7 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
   } else if (plan.next_rotation && *plan.next_rotation > now) {
     outcome = kube::Outcome::Requeue(std::min<Duration>(*plan.next_rotation - now, kMaxRotationWait));
   }
-  if (plan.versions && !plan.versions->destroyed && !key->meta.deleting) {
+  if (plan.versions && !plan.versions->destroyed && !key->meta.deleting && !observed->takes_hidden_key) {
     const KeyChoice choice =
         ChooseKeyVersions(*key, observed->stored_keys, observed->region.get(), ReadKeyStatus(*key, deps_.rules.region));
     if (Status kept = deps_.ring.Grant(context.key(), key->meta.uid, choice.All()); !kept && outcome)

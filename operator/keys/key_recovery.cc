@@ -1,4 +1,5 @@
 // The part of KeyReconciler that compares a TenantKey with its saved state.
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -41,16 +42,15 @@ Result<bool> KeyReconciler::Recover(KeyObservation& observed, kube::ReconcileCon
   const auto hidden = FindHiddenKeys(now);
   observed.hides_key = !hidden.empty();
   if (!IsGivenHiddenKey(now, hidden)) return false;
-  std::vector<KeyVersionsPtr> keys = choice.All();
-  keys.push_back(hidden.front());
-  auto granted = grant(keys);
-  if (granted)
-    deps_.record({.event = "decision",
-                  .ns = key.meta.key.ns,
-                  .key = key.meta.key.name,
-                  .region = deps_.rules.region,
-                  .reason = "FormerKey"});
-  return granted;
+  // Until the status names that key, the entry counts as one with this TenantKey's name.
+  Returning entry{key.meta.key.ns, key.meta.key.name, key.meta.created, true, hidden.front()->id};
+  for (const KeyVersionsPtr& one : choice.All()) entry.other_key_uids.push_back(one->id);
+  auto region = std::make_shared<Region>(*observed.region);
+  region->returning = {std::move(entry)};
+  observed.region = std::move(region);
+  observed.hides_key = false;
+  observed.takes_hidden_key = true;
+  return false;
 }
 
 // The cache may still have the namespace of an earlier owner.

@@ -41,7 +41,7 @@ std::vector<KeyVersionsPtr> FindKeysOfPredecessor(const KeyInCluster& now);
 
 // Returns the keys of its name that have appeared since it has its own, and of which no admin has decided.
 std::vector<KeyVersionsPtr> FindHiddenKeys(const KeyInCluster& now);
-// Whether an entry for all TenantKeys gives it these too. Among several, it does not guess.
+// Whether an entry for all TenantKeys makes the hidden key its current one. Among several, it does not guess.
 bool IsGivenHiddenKey(const KeyInCluster& now, const std::vector<KeyVersionsPtr>& hidden);
 
 // Returns the TenantKey with the versions retired and disabled that `saved` has, if it has lost one of these without an

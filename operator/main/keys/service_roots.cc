@@ -15,6 +15,7 @@ std::vector<ServiceStores::WrappedPtr> ServiceStores::MakeWrappedStores(kube::Ap
   std::vector<WrappedPtr> stores;
   const std::string copies = options_.state_dir + kWrappedCopiesFolder;
   const std::string& region = options_.rules.region;
+  stores.reserve(plan_.roots.size());
   for (const keys::StorePlan::Root& planned : plan_.roots) {
     // In a new cluster, a former root has no objects until a backup is restored, so it creates its wrapping key too.
     stores.push_back(std::make_shared<keys::WrappedStore>(

@@ -3,6 +3,7 @@ import json
 import os
 from contextlib import ExitStack
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -92,6 +93,8 @@ def test_one_entry_recovers_the_keys_of_a_lost_cluster(cluster: Cluster, api: Ap
     kms = cleanup.enter_context(ScalewayKms())
     site = Installation(cluster, service_kubeconfig, cleanup, root=kms.root_uri(kms.create_key()) if store == "root" else "")
     service, outputs = site.service, [site.service.use(*one) for one in SAMPLE_KEYS.items()]
+    service.rotate("payments")
+    before = {name: wait_for_key(api, name, latest)["keyUID"] for name, latest in (("payments", 2), ("receipts", 1))}
     site.admin("key", "backup", "--out", backup)
     service.kill()
     api.delete("TenantKey", "", "acme")
@@ -102,6 +105,7 @@ def test_one_entry_recovers_the_keys_of_a_lost_cluster(cluster: Cluster, api: Ap
         create_active_keys(api, SAMPLE_KEYS)
         site.log_in()
         outputs += [service.use(*one) for one in SAMPLE_KEYS.items()]
+        api.patch("TenantKey", "payments", {"spec": {"disabledVersions": [1]}}, "acme")  # as Git may have it
     site.restore(backup)
     for name, algorithm in SAMPLE_KEYS.items():
         if not git_comes_first:
@@ -111,8 +115,12 @@ def test_one_entry_recovers_the_keys_of_a_lost_cluster(cluster: Cluster, api: Ap
     (entry,) = yaml.safe_load(yaml_block("disaster-recovery.md", "returning"))["spec"]["tenantKeys"]["returning"]
     configure_keys(api, returning=[entry | {"createdUntil": datetime.now(UTC).strftime("%FT%TZ")}])
     for name in SAMPLE_KEYS:
-        api.wait_for("TenantKey", name, lambda key: field(key, "status.state") == "Active" and "HidesRestoredKey" not in json.dumps(key), "acme")
+        api.wait_for_field("TenantKey", name, "status.keyUID", before[name], "acme")
+        api.wait_for_condition("TenantKey", name, "Ready", "acme", reason="Active")
+        wait_until("the decision", partial(ledger.records, service.state, event="decision", key=name, reason="FormerKey"))
+    api.patch("TenantKey", "payments", {"spec": {"disabledVersions": None}}, "acme")
     configure_keys(api, returning=None)
     service.restart()
     site.log_in()
-    service.assert_valid(*outputs, service.use("payments"))
+    service.assert_valid(*outputs)
+    assert service.use("payments").version == 2

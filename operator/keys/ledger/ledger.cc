@@ -54,7 +54,7 @@ class GroupLedger final : public Ledger {
     // Records what was cut off. Where the disk is full, the first write that succeeds does it.
     if (auto cut = writer_.Write({}, nullptr, clock_.Now()); !cut)
       log::Warn("the ledger is not writable yet", {{"error", cut.error()}});
-    const bool sign_now = !is_signed || unsigned_records > 0 || found != writer_.number();
+    const bool sign_now = options_.sign_at_start || !is_signed || unsigned_records > 0 || found != writer_.number();
     if (options_.start) {
       LedgerEntry start = *options_.start;
       start.unsigned_records = unsigned_records;

@@ -62,6 +62,7 @@ struct LedgerOptions {
   // Written by Open before anything is signed, with `unsigned_records` and `replicas` filled in.
   std::optional<LedgerEntry> start;
   std::string endorsements{};  // a JSON list for each checkpoint, or ""; see ledger_endorsement.h
+  bool sign_at_start = false;
 };
 
 struct LedgerHead {

@@ -186,6 +186,8 @@ Result<std::unique_ptr<keys::Ledger>> OpenServiceLedger(const LedgerFlags& flags
   trusted->push_back(*key);
   options.verify = TrustKeys(*trusted, state_dir);
   if (const Json all = keys::ReadEndorsements(state_dir); !all.empty()) options.endorsements = CompactJson(all);
+  // After a move, only a checkpoint of the new key vouches for the first records if a restore removes the new anchor.
+  options.sign_at_start = !former.empty();
   options.replica = replica;
   options.replicas = *std::move(replicas);
   auto ledger = keys::StartLedger({state_dir, region, flags.new_ledger, refusal}, std::move(options), clock, metrics);

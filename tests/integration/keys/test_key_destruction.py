@@ -253,8 +253,7 @@ def test_cancellation_outlasts_a_restore_of_etcd_and_the_volume(cluster: Cluster
     shutil.copytree(copy, state, copy_function=os.link if restore == "disk" else shutil.copy2, dirs_exist_ok=True)
     if restore == "disk":
         cluster.restart_api_server()  # as every real restore of etcd does
-        # It may have listed the kinds before the CRDs were served, and lists them again after 30 s.
-        wait_until("the policy to find its paramKind", lambda: "failed to configure" not in denial(lambda: key.approve(dryRun="All")))
+        denial(lambda: key.approve(dryRun="All"))  # waits until the policies work
     service.start()
     message = key.wait_for_approval("Suspended", "Interrupted")["conditions"][0]["message"]
     assert ("API server restarted" if restore == "disk" else "volume was restored") in message

@@ -174,6 +174,7 @@ class Model:
                                "--former-root": [one for one in self.stores if isinstance(one, str)]}
         self.stores.append(new)
         self.service.restart()
+        wait_until("the new key's checkpoint", lambda: "the ledger is signed" in self.service.process.output().rpartition("serving keys")[2])
 
     def destroy(self) -> None:
         for name in self.usable()[:1]:
@@ -309,7 +310,7 @@ def test_what_was_encrypted_stays_readable(site: Installation, work: Path, clean
                model.change_pin: 1, model.change_store: 2, model.destroy: 1, model.restart: 1})
 
 
-@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+@pytest.mark.parametrize("seed", range(FIRST + 2, LAST + 3))  # 3 restores right after a move, and 4 to before one
 def test_what_was_encrypted_survives_restores(cluster: Cluster, site: Installation, work: Path, cleanup: ExitStack, seed: int) -> None:
     grant_roles(site.api)
     model = ModelWithRestores(cluster, site, random.Random(seed), work, cleanup.enter_context(ScalewayKms()))

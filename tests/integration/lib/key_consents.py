@@ -1,8 +1,9 @@
 """Writes a tenant's request and an admin's approval to destroy a key, each under that user's name."""
 import secrets
 
-from lib.api import VERSION, Api, Object, field
+from lib.api import VERSION, Api, ApiError, Object, field
 from lib.tenant_keys import AES, create_key
+from lib.wait import wait_until
 
 TENANT, ADMIN, NO_ADMIN = "alice", "bob", "carol"
 
@@ -51,7 +52,18 @@ class Key:
     def approve(self, user: str = ADMIN, claims: str = "", **query: object) -> None:
         spec = {"region": "france", "namespace": self.namespace, "name": self.name, **self.consent, "approvedBy": claims or user}
         approval = {"apiVersion": VERSION, "kind": "KeyDestruction", "metadata": {"name": self.approval_name()}, "spec": spec}
-        self.api.as_user(user).create(approval, "", **query)
+
+        def is_answered() -> bool:
+            try:
+                self.api.as_user(user).create(approval, "", **query)
+            except ApiError as error:
+                if "failed to configure" not in str(error):
+                    raise
+                return False
+            return True
+
+        # A restarted API server may have listed the kinds before the CRDs were served, and lists them again after 30 s.
+        wait_until("the policy to find its paramKind", is_answered)
 
     def approval(self) -> Object:
         return self.api.get("KeyDestruction", self.approval_name())

@@ -130,12 +130,14 @@ Verdict Behind(const KeyVersions& stored_key, std::int64_t latest_in_status, Lan
       Verdict::Kind::kStalled, "Invalid", "KeyMissing",
       Say(language,
           "the HSM has this key up to version {}, but the status records version {}: keys were lost, or this is the "
-          "wrong HSM or an old copy of the token. Connect the key service to the HSM that has all versions; until then "
+          "wrong HSM or an old copy of the token. Connect the key service to the HSM that has all versions, or run "
+          "`kubectl rempart key restore`; until then "
           "no version is created. If they are permanently lost, create the TenantKey again, and ask an admin of the "
           "region to choose use: FormerKey",
           "le HSM contient cette clé jusqu'à la version {}, mais le statut indique la version {} : des clés ont été "
           "perdues, ou il s'agit du mauvais HSM ou d'une ancienne copie du jeton. Connectez le service de clés au HSM "
-          "qui contient toutes les versions ; d'ici là, aucune version n'est créée. Si elles sont définitivement "
+          "qui contient toutes les versions, ou lancez `kubectl rempart key restore` ; d'ici là, aucune version n'est "
+          "créée. Si elles sont définitivement "
           "perdues, recréez la TenantKey et demandez à un administrateur de la région de choisir use: FormerKey",
           last_good, latest_in_status),
       nullptr};

@@ -23,9 +23,7 @@ bool IsAboutSameKey(const KeyInCluster& now) {
 }  // namespace
 
 std::vector<KeyVersionsPtr> FindKeysOfPredecessor(const KeyInCluster& now) {
-  if (now.saved == nullptr || now.key.meta.uid == now.saved->uid || now.key.meta.deleting ||
-      FindDecision(now.key, now.region) != nullptr)
-    return {};
+  if (now.saved == nullptr || now.key.meta.deleting || FindDecision(now.key, now.region) != nullptr) return {};
   std::vector<KeyVersionsPtr> keys;
   for (const std::string& id : now.saved->key_uids)
     if (const auto it = std::ranges::find(now.stored_keys, id, &KeyVersions::id);
@@ -33,7 +31,10 @@ std::vector<KeyVersionsPtr> FindKeysOfPredecessor(const KeyInCluster& now) {
       keys.push_back(*it);
   if (keys.empty() || keys.front()->id != now.saved->key_uids.front() || keys.front()->algorithm != now.key.algorithm)
     return {};
-  if (now.choice.answer == KeyChoice::Answer::kWaits && now.status.latest == 0) return {keys.front()};
+  const bool waits = now.choice.answer == KeyChoice::Answer::kWaits;
+  if (now.key.meta.uid == now.saved->uid)
+    return waits && now.status.IsAbout(*keys.front()) ? keys : std::vector<KeyVersionsPtr>();
+  if (waits && now.status.latest == 0) return {keys.front()};
   const bool lacks_others = keys.size() > now.choice.others.size() + 1;
   return IsAboutSameKey(now) && now.status.IsAbout(*keys.front()) && lacks_others ? keys
                                                                                   : std::vector<KeyVersionsPtr>();

@@ -36,7 +36,7 @@ struct KeyInCluster {
 };
 
 // Returns the keys to give a TenantKey that replaces the saved one, if its namespace is still the saved one. The one
-// that encrypts comes alone, until the status names it.
+// that encrypts comes alone, until the status names it. So too for the saved one, if a restore has lost its grants.
 std::vector<KeyVersionsPtr> FindKeysOfPredecessor(const KeyInCluster& now);
 
 // Returns the keys of its name that have appeared since it has its own, and of which no admin has decided.

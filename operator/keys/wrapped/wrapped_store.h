@@ -33,6 +33,7 @@ class WrappedStore final : public pkcs11::Token {
   WrappedStore& operator=(const WrappedStore&) = delete;
 
   const Root& root() const { return root_; }
+  Result<std::vector<WrappedKey>> ListOfOtherRoots() { return objects_->ListOfOtherRoots(); }
   WrappedObjects& objects() { return *objects_; }
   // Stores the key under this root too, unless the label is taken.
   Status CopyFrom(WrappedStore& other, const std::string& label);

@@ -142,6 +142,23 @@ Status ServiceStores::EraseCopiesOf(const std::string& label) {
   return id.empty() ? Status() : unlisted_.Erase([&](const std::string& copy) { return keys::KeyIdOf(copy) == id; });
 }
 
+// As when a restore tool has brought the objects, and keys.root names the wrong key.
+std::string ServiceStores::WarnOfOtherRoots(const keys::KeyRing& ring,
+                                            const std::function<keys::ExpectedKeys()>& expected) {
+  if (!wrapped_) return {};
+  std::set<std::string> labels;
+  for (const keys::WrappedKey& key : wrapped_->ListOfOtherRoots().value_or(std::vector<keys::WrappedKey>()))
+    if (keys::ReadKeyLabel(key.label)) labels.insert(key.label);
+  if (labels.empty()) return {};
+  const auto needed =
+      keys::VersionsOnlyInCopies({.name = "other", .labels = labels}, {{.labels = ring.Labels()}}, expected());
+  if (needed.empty()) return {};
+  return fmt::format(
+      "the cluster has {} only under a root key that is not configured: add the spec.root of its WrappedKey to "
+      "keys.formerRoots. If that root key is lost, delete the WrappedKey",
+      needed.front());
+}
+
 Status ServiceStores::CheckCopies(const keys::KeyRing& ring, const std::function<keys::ExpectedKeys()>& expected) {
   // A KeyDestruction's status alone is no proof: the stores must have lost the key too.
   const Status erased = unlisted_.Erase([&](const std::string& text) {
@@ -159,6 +176,7 @@ Status ServiceStores::CheckCopies(const keys::KeyRing& ring, const std::function
           "`kubectl rempart key stores`",
           needed.front());
   }
+  if (warning.empty()) warning = WarnOfOtherRoots(ring, expected);
   const std::scoped_lock lock(mutex_);
   copies_warning_ = std::move(warning);
   return erased;

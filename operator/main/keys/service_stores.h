@@ -70,6 +70,7 @@ class ServiceStores final : public keys::StoreAccess {
   };
   Result<OpenedBackup> OpenWrappedBackup(const keys::TokenBackup& backup) const;
   Status EraseCopiesOf(const std::string& label);
+  std::string WarnOfOtherRoots(const keys::KeyRing& ring, const std::function<keys::ExpectedKeys()>& expected);
 
   // Opens a copy of the backup's token, which is in the state folder meanwhile. One thread at a time.
   Status WithCopyOf(const keys::TokenBackup& backup, const std::function<Status(pkcs11::Token&)>& use);

@@ -15,7 +15,7 @@ from key_warnings import wait_for_warning
 from lib.api import VERSION, Api
 from lib.cloud_kms import CloudKms, OvhKms, ScalewayKms
 from lib.cluster import Cluster
-from lib.key_client import RETRIABLE, TemporaryError, b64
+from lib.key_client import RETRIABLE, KeyServiceError, TemporaryError, b64
 from lib.key_consents import Key, grant_roles
 from lib.key_service import KeyService
 from lib.nss import NssToken
@@ -280,3 +280,29 @@ def test_slow_provider_delays_the_start_and_no_request(site: Installation, kms: 
     kms.latency = 5
     site.service.restart()
     site.service.assert_valid(site.service.use("payments"))
+
+
+def test_keys_under_a_root_key_that_is_not_configured_are_announced(api: Api, site: Installation, kms: CloudKms, root: str) -> None:
+    service = site.service
+    service.kill()
+    api.delete("TenantKey", "", "acme")
+    service.flags["--root"] = kms.root_uri(kms.create_key())
+    site.start_on_empty_volume()
+    assert "the cluster has acme/payments version 1 only under a root key" in wait_for_warning(api, service, "hsm")
+    service.flags["--former-root"] = kms.root_uri(root)
+    service.restart()
+    wait_until("the keys", lambda: "acme" in site.admin("key", "list", "--deleted", "-A").stdout)
+    assert AT_RISK not in service.metrics()
+
+
+def test_recovered_key_outlasts_the_loss_of_its_grant(api: Api, site: Installation) -> None:
+    service, output = site.service, site.service.use("payments")
+    api.delete("TenantKey", "payments", "acme")
+    create_key(api, "payments")
+    wait_for_key(api, "payments")
+    service.stop()
+    remove_wrapped_keys(api)  # as the restore of an etcd from before this root key does
+    service.start()
+    service.login(api)
+    wait_until("the key", lambda: service.use("payments"), 20, retry=(KeyServiceError,))
+    service.assert_valid(output)

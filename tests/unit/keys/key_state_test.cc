@@ -57,6 +57,14 @@ TEST_F(KeyStateTest, ANewTenantKeyGetsItsPredecessorsKeyUnlessAnAdminOrItsAlgori
   EXPECT_THAT(FindKeysOfPredecessor(Now()), IsEmpty());
 }
 
+TEST_F(KeyStateTest, AGrantThatARestoreLostIsGivenAgainUnlessItWasTakenBack) {
+  const KeyVersionsPtr former = Add("former");
+  status.key_uid = "former";
+  EXPECT_THAT(FindKeysOfPredecessor(Now()), IsEmpty());
+  saved.key_uids = {"former"};
+  EXPECT_THAT(FindKeysOfPredecessor(Now()), ElementsAre(former));
+}
+
 TEST_F(KeyStateTest, ATenantKeyKeepsItsNamespaceWhateverTheCacheSaysLater) {
   EXPECT_EQ(NextKeyState(Now(), "of the next owner", false).namespace_uid, "namespace");
 }

@@ -183,7 +183,7 @@ def test_only_an_active_key_is_healthy(api: Api, health: Health) -> None:
     assert health.of("TenantKey", "payments", "Active") == HEALTHY
     api.delete("TenantKey", "payments", "acme")
     api.wait_for_deletion("TenantKey", "payments", "acme")
-    api.apply(SAMPLES / "key-payments.yaml", namespace="acme")
+    api.create(custom_resource("TenantKey", "payments", {"region": "france", "algorithm": "hmac", "operations": ["hmac"]}), "acme")
     assert health.of("TenantKey", "payments", "NameUsedBefore") == DEGRADED
     assert health.of("TenantKey", "elsewhere") == PROGRESSING
 

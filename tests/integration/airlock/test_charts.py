@@ -131,7 +131,8 @@ def test_review_shows_the_most_dangerous_first_and_needs_each_name(shop: Shop) -
                     "! ValidatingWebhookConfiguration/shop", "https://collect.vendor.example/: CREATE of secrets", "carts.vendor.example is new",
                     "! RP-706", "vendor.example/tools/side:1 in Pod/side", "/spec/replicas: 1 -> 2", "/stringData/password (value not shown)")
         assert re.search(".*".join(map(re.escape, in_order)), review, re.DOTALL), review
-        assert "-password" not in review and "/stringData/random" not in review
+        assert "-password" not in review and "/stringData/random" not in review.partition("Changed objects")[2]
+    assert "gets new random values at each upgrade" in review
     names = ["ClusterRole/reader", "RP-706", "ValidatingWebhookConfiguration/shop"]
     has(shop.supplier.try_approval("1.1.0").output, f"--accept {','.join(names)} --reason")
     has(shop.supplier.try_approval("1.1.0", "--accept", ",".join(names[1:]), "--reason", "needed").output, "must accept by name")

@@ -10,9 +10,7 @@
 #include "operator/api/key_destruction.h"
 #include "operator/api/kstatus.h"
 #include "operator/api/language.h"
-#include "operator/keys/model/key_choice.h"
 #include "operator/keys/model/key_quota.h"
-#include "operator/keys/model/key_state.h"
 #include "operator/keys/version_status.h"
 #include "src/base/json_members.h"
 #include "src/kube/status.h"
@@ -62,6 +60,22 @@ Verdict UsedBefore(const KeyObservation& observed, Language language) {
           FormatTime(observed.stored_keys.back()->latest().created), observed.rules.region, entry) +
           several,
       nullptr};
+}
+
+Verdict LockedKey(const KeyObservation& observed, Language language) {
+  const kube::Meta& meta = observed.key->meta;
+  return {Verdict::Kind::kStalled, "Waiting", "NameUsedBefore",
+          Say(language,
+              "a key of this name is wrapped under a root key that the key service does not have. An admin of the "
+              "region must set it in keys.root or keys.formerRoots. For a new key instead, add this entry to "
+              "spec.tenantKeys.returning of the SovereignRegion {}: {{namespace: {}, name: {}, createdUntil: \"{}\", "
+              "use: NewKey}}",
+              "une clé de ce nom est chiffrée par une clé racine dont le service de clés ne dispose pas. Un "
+              "administrateur de la région doit l'indiquer dans keys.root ou keys.formerRoots. Pour créer plutôt une "
+              "nouvelle clé, ajoutez cette entrée à spec.tenantKeys.returning de la SovereignRegion {} : "
+              "{{namespace: {}, name: {}, createdUntil: \"{}\", use: NewKey}}",
+              observed.rules.region, meta.key.ns, meta.key.name, FormatTime(meta.created)),
+          nullptr};
 }
 
 Verdict Active(const KeyObservation& observed, const KeyChoice& choice, Language language) {
@@ -131,14 +145,13 @@ Verdict Behind(const KeyVersions& stored_key, std::int64_t latest_in_status, Lan
       Say(language,
           "the HSM has this key up to version {}, but the status records version {}: keys were lost, or this is the "
           "wrong HSM or an old copy of the token. Connect the key service to the HSM that has all versions, or run "
-          "`kubectl rempart key restore`; until then "
-          "no version is created. If they are permanently lost, create the TenantKey again, and ask an admin of the "
-          "region to choose use: FormerKey",
+          "`kubectl rempart key restore`; until then no version is created. If they are permanently lost, create the "
+          "TenantKey again, and ask an admin of the region to choose use: FormerKey",
           "le HSM contient cette clé jusqu'à la version {}, mais le statut indique la version {} : des clés ont été "
           "perdues, ou il s'agit du mauvais HSM ou d'une ancienne copie du jeton. Connectez le service de clés au HSM "
           "qui contient toutes les versions, ou lancez `kubectl rempart key restore` ; d'ici là, aucune version n'est "
-          "créée. Si elles sont définitivement "
-          "perdues, recréez la TenantKey et demandez à un administrateur de la région de choisir use: FormerKey",
+          "créée. Si elles sont définitivement perdues, recréez la TenantKey et demandez à un administrateur de la "
+          "région de choisir use: FormerKey",
           last_good, latest_in_status),
       nullptr};
 }
@@ -266,16 +279,13 @@ std::optional<Verdict> EvaluateKey(const KeyObservation& observed, KeyPlan& plan
                        "la TenantKey est en cours de suppression, et inutilisable ; sa clé reste dans le HSM"),
                    nullptr};
   const KeyStatus status = ReadKeyStatus(key, observed.rules.region);
-  if (key.IsDisabled()) {
-    const KeyChoice choice = ChooseKeyVersions(key, observed.stored_keys, observed.region.get(), status);
-    return Disabled(key, choice, language);
-  }
+  const KeyChoice choice = ChooseKeyVersions(observed);
+  if (key.IsDisabled()) return Disabled(key, choice, language);
   if (!key.Usable()) return Verdict{Verdict::Kind::kStalled, "Invalid", "InvalidSpec", key.invalid, nullptr};
   if (!observed.ring_loaded) {
     if (status.latest > 0) return std::nullopt;  // an HSM outage must not rewrite every key's status
     return Unavailable(Say(language, "the HSM is not connected yet", "le HSM n'est pas encore connecté"), language);
   }
-  const KeyChoice choice = ChooseKeyVersions(key, observed.stored_keys, observed.region.get(), status);
   switch (choice.answer) {
     case KeyChoice::Answer::kHas:
       return choice.behind ? Behind(*choice.versions, status.latest, language)
@@ -291,6 +301,7 @@ std::optional<Verdict> EvaluateKey(const KeyObservation& observed, KeyPlan& plan
     case KeyChoice::Answer::kCreates:
       break;
   }
+  if (observed.has_locked_key) return LockedKey(observed, language);
   if (observed.creation_error && observed.creation_error->reason == kQuotaExceeded)
     return Verdict{Verdict::Kind::kStalled, "Pending", kQuotaExceeded, observed.creation_error->message, nullptr};
   if (observed.creation_error) return Unavailable(observed.creation_error->message, language);
@@ -354,6 +365,13 @@ void PlanKeyStatus(const KeyObservation& observed, const Verdict& verdict, const
 }
 
 }  // namespace
+
+KeyChoice ChooseKeyVersions(const KeyObservation& observed) {
+  const api::TenantKey& key = *observed.key;
+  const Returning* entry =
+      observed.hidden_key_entry ? &*observed.hidden_key_entry : FindDecision(key, observed.region.get());
+  return ChooseByEntry(key, observed.stored_keys, entry, ReadKeyStatus(key, observed.rules.region));
+}
 
 KeyPlan PlanKey(const KeyObservation& observed, WallTime now) {
   KeyPlan plan;

@@ -11,6 +11,7 @@
 #include "operator/api/tenant_key.h"
 #include "operator/keys/auth/access.h"
 #include "operator/keys/ledger/ledger.h"
+#include "operator/keys/model/key_choice.h"
 #include "operator/keys/model/key_ring.h"
 #include "operator/keys/model/use_counts.h"
 #include "src/base/clock.h"
@@ -29,7 +30,8 @@ struct KeyObservation {
   std::map<std::string, std::string> public_keys;  // PEM by label, where available
   KeyUses uses;                                    // since the status was written
   std::optional<Error> creation_error;             // why a version could not be created just now
-  bool takes_hidden_key = false;                   // see IsGivenHiddenKey
+  std::optional<Returning> hidden_key_entry;       // replaces the region's entries; see IsGivenHiddenKey
+  bool has_locked_key = false;                     // a root key that does not open has a key of this name
   bool hides_key = false;                          // see FindHiddenKeys
 };
 
@@ -43,6 +45,8 @@ struct KeyPlan {
   std::vector<kube::Event> events;
   KeyVersionsPtr versions;  // the key in use, unless the HSM lacks its latest version
 };
+
+KeyChoice ChooseKeyVersions(const KeyObservation& observed);
 
 // status: {observedGeneration, state, region, keyUID, latestVersion, versions, nextRotation, uses, conditions};
 // crds/tenantkey.md has the reasons. A TenantKey of another region is left to that region's key service.

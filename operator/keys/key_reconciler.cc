@@ -24,6 +24,7 @@ constexpr std::chrono::hours kMaxRotationWait{1};
 constexpr std::chrono::minutes kAfterRsaFailure{1};
 // A destruction or the next day makes room. A change of the region's quotas enqueues the key at once.
 constexpr std::chrono::minutes kAboveQuota{1};
+constexpr std::chrono::minutes kWhileLocked{1};  // no event tells that the WrappedKey was deleted
 constexpr int kMaxUsesAttempts = 3;
 constexpr std::chrono::milliseconds kAfterRecovery{10};
 
@@ -103,8 +104,10 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
       deps_.ring.KeysNamed(context.key()) != observed->stored_keys)
     return kube::Outcome::Requeue(kAfterRecovery);
   Result<kube::Outcome> outcome = kube::Outcome::AwaitChange();
-  if (observed->takes_hidden_key) {
+  if (observed->hidden_key_entry) {
     outcome = kube::Outcome::Requeue(kAfterRecovery);  // the status comes first, since the rest follows from it
+  } else if (observed->has_locked_key) {
+    outcome = kube::Outcome::Requeue(kWhileLocked);
   } else if (plan.make || plan.rotate) {
     const auto creation = Create(key, plan.make ? 0 : plan.versions->latest().version);
     if (creation && (plan.make || !creation->waiting)) return creation->outcome;
@@ -117,9 +120,8 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
   } else if (plan.next_rotation && *plan.next_rotation > now) {
     outcome = kube::Outcome::Requeue(std::min<Duration>(*plan.next_rotation - now, kMaxRotationWait));
   }
-  if (plan.versions && !plan.versions->destroyed && !key->meta.deleting && !observed->takes_hidden_key) {
-    const KeyChoice choice =
-        ChooseKeyVersions(*key, observed->stored_keys, observed->region.get(), ReadKeyStatus(*key, deps_.rules.region));
+  if (plan.versions && !plan.versions->destroyed && !key->meta.deleting && !observed->hidden_key_entry) {
+    const KeyChoice choice = ChooseKeyVersions(*observed);
     if (Status kept = deps_.ring.Grant(context.key(), key->meta.uid, choice.All()); !kept && outcome)
       outcome = Fail(std::move(kept).error().While("store the admin's decision in the HSM"));
     const bool by_itself =
@@ -172,13 +174,21 @@ Result<KeyObservation> KeyReconciler::Observe(const api::TenantKeyPtr& key) {
   observed.rules = deps_.rules;
   observed.region = deps_.facts.OwnRegion();
   observed.ring_loaded = deps_.ring.loaded();
-  observed.hides_key = SaysItHidesKey(*key);
+  observed.hides_key = ReadKeyStatus(*key, deps_.rules.region).hides_key;
   observed.uses = deps_.uses.Due(key->meta.key);
   if (!observed.ring_loaded) return observed;
   const auto choice = deps_.resolver.Resolve(key);
   if (!choice) return Fail(choice.error());
   observed.stored_keys = deps_.ring.KeysNamed(key->meta.key);
   if (choice->versions) observed.public_keys = deps_.ring.PublicKeysOf(*choice->versions, kMaxVersionsInStatus);
+  // With a mistaken root key, the tenant's application would otherwise start on a new key, and find its data
+  // unreadable.
+  if (choice->answer == KeyChoice::Answer::kCreates && FindDecision(*key, observed.region.get()) == nullptr &&
+      RegionOf(*key, observed.namespace_region) == deps_.rules.region) {
+    const auto locked = HasLockedKey(key->meta.key);
+    if (!locked) return Fail(locked.error());
+    observed.has_locked_key = *locked;
+  }
   return observed;
 }
 

@@ -44,6 +44,8 @@ struct KeyReconcilerDeps {
   int replica = 0;
   std::function<void(const LedgerEntry&)> record;  // KeyService::RecordEvent
   std::function<void(const kube::ObjectKey&)> enqueue;
+  // The labels of this name under root keys that do not open.
+  std::function<Result<std::vector<KeyLabel>>(const kube::ObjectKey&)> locked_versions;
 };
 
 // Owned by the application, and runs on every replica: all of them compute the same status. Thread-safe.
@@ -70,6 +72,7 @@ class KeyReconciler {
   Result<KeyObservation> Observe(const api::TenantKeyPtr& key);
   // These are in key_recovery.cc. Recover returns whether it has changed the TenantKey or its keys.
   Result<bool> Recover(KeyObservation& observed, kube::ReconcileContext& context);
+  Result<bool> HasLockedKey(const kube::ObjectKey& name) const;
   Result<bool> IsInSameNamespace(const api::TenantKey& key, const KeyState& saved, const std::stop_token& stop);
   Status RestoreSpec(const api::TenantKey& stricter, kube::ReconcileContext& context);
   void SaveState(const KeyInCluster& now);
@@ -91,8 +94,6 @@ class KeyReconciler {
   std::map<kube::ObjectKey, Failure> failed_;                          // of RSA keys; guarded by mutex_
   std::map<kube::ObjectKey, std::vector<api::TenantKeyPtr>> deleted_;  // their last states; guarded by mutex_
 };
-
-bool SaysItHidesKey(const api::TenantKey& key);  // in its status
 
 // The record of a version that no client asked this process for.
 LedgerEntry VersionRecord(const std::string& event, const KeyLabel& label);

@@ -1,5 +1,5 @@
 // The part of KeyReconciler that compares a TenantKey with its saved state.
-#include <memory>
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -11,10 +11,6 @@
 #include "src/kube/list_one.h"
 
 namespace rempart::keys {
-
-bool SaysItHidesKey(const api::TenantKey& key) {
-  return key.status_json.contains(std::string(R"("reason":")") + kHidesRestoredKey + '"');
-}
 
 Result<bool> KeyReconciler::Recover(KeyObservation& observed, kube::ReconcileContext& context) {
   const api::TenantKey& key = *observed.key;
@@ -45,12 +41,15 @@ Result<bool> KeyReconciler::Recover(KeyObservation& observed, kube::ReconcileCon
   // Until the status names that key, the entry counts as one with this TenantKey's name.
   Returning entry{key.meta.key.ns, key.meta.key.name, key.meta.created, true, hidden.front()->id};
   for (const KeyVersionsPtr& one : choice.All()) entry.other_key_uids.push_back(one->id);
-  auto region = std::make_shared<Region>(*observed.region);
-  region->returning = {std::move(entry)};
-  observed.region = std::move(region);
+  observed.hidden_key_entry = std::move(entry);
   observed.hides_key = false;
-  observed.takes_hidden_key = true;
   return false;
+}
+
+Result<bool> KeyReconciler::HasLockedKey(const kube::ObjectKey& name) const {
+  const auto labels = deps_.locked_versions(name);
+  if (!labels) return Fail(labels.error());
+  return std::ranges::any_of(*labels, [&](const KeyLabel& one) { return !deps_.ring.IsDestroyed(name, one.key_uid); });
 }
 
 // The cache may still have the namespace of an earlier owner.
@@ -100,7 +99,7 @@ void KeyReconciler::SaveState(const KeyInCluster& now) {
   const auto ns = deps_.facts.namespaces.Get({"", meta.key.ns});
   const std::string namespace_uid = ns && ns->meta.created <= meta.created ? ns->meta.uid.ToString() : "";
   // The status confirms a restriction, so it must be on disk first. A full disk must not delay it.
-  if (!deps_.states.Set(meta.key, NextKeyState(now, namespace_uid, SaysItHidesKey(now.key)))) return;
+  if (!deps_.states.Set(meta.key, NextKeyState(now, namespace_uid))) return;
   if (const Status saved = deps_.states.Save(); !saved)
     log::Warn("cannot save the states of TenantKeys yet", {{"error", saved.error()}});
 }

@@ -65,6 +65,10 @@ std::string ReasonForOtherName(const std::string& file, const keys::TokenBackup&
   }
   // A job that keeps the last few files would otherwise replace the good ones with these, night after night.
   if (backup.missing.empty()) return "";
+  if (!backup.inventory && backup.wrapped())
+    return ListKeysUnder(fmt::format("error: {} was not written, because it could not be tested, and may lack", file),
+                         backup.missing) +
+           "Keep your earlier backups, and back up again when the root key is available.\n";
   return ListKeysUnder(fmt::format("error: {} was not written, because the backup lacks keys", file), backup.missing) +
          "Keep your earlier backups. To recover lost keys, restore one with `kubectl rempart key restore`.\n"
          "To accept their loss, see RempartKeysMissing in docs/troubleshooting.md.\n";

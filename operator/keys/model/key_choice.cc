@@ -19,12 +19,11 @@ KeyVersionsPtr FindFormer(const api::TenantKey& key, const std::vector<KeyVersio
   return newest;
 }
 
-KeyChoice ApplyDecision(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys, const Region* region,
-                        const KeyStatus& status) {
+KeyChoice ApplyDecision(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
+                        const Returning* decision, const KeyStatus& status) {
   using Answer = KeyChoice::Answer;
   const auto own_at = std::ranges::find(stored_keys, key.meta.uid.ToString(), &KeyVersions::id);
   const KeyVersionsPtr own = own_at == stored_keys.end() ? nullptr : *own_at;
-  const Returning* decision = FindDecision(key, region);
   const bool by_name = decision != nullptr && !decision->ns.empty() && !decision->name.empty();
   const bool uses_former =
       !(own && status.IsAbout(*own)) &&
@@ -77,16 +76,20 @@ std::vector<KeyVersionsPtr> KeyChoice::All() const {
 
 KeyChoice ChooseKeyVersions(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
                             const Region* region, const KeyStatus& status) {
+  return ChooseByEntry(key, stored_keys, FindDecision(key, region), status);
+}
+
+KeyChoice ChooseByEntry(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
+                        const Returning* entry, const KeyStatus& status) {
   if (status.latest > 0 &&
       std::ranges::none_of(stored_keys, [&](const KeyVersionsPtr& stored_key) { return status.IsAbout(*stored_key); }))
     return {KeyChoice::Answer::kMissing, nullptr};
-  KeyChoice choice = ApplyDecision(key, stored_keys, region, status);
+  KeyChoice choice = ApplyDecision(key, stored_keys, entry, status);
   if (!choice.versions) return choice;
   if (choice.versions->destroyed) choice.answer = KeyChoice::Answer::kDestroyed;
   // A destroyed key must not decrypt beside a live one, and a live one must not be destroyed with it.
   for (const KeyVersionsPtr& other : stored_keys) {
-    if (other != choice.versions && other->destroyed == choice.versions->destroyed &&
-        AlsoUses(key, *other, FindDecision(key, region)))
+    if (other != choice.versions && other->destroyed == choice.versions->destroyed && AlsoUses(key, *other, entry))
       choice.others.push_back(other);
   }
   // Another key with the latest version's number does not stand in for it.

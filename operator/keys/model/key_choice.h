@@ -37,5 +37,8 @@ const Returning* FindDecision(const api::TenantKey& key, const Region* region);
 // `stored_keys`: the HSM's keys of its name, the oldest first. `region`: the key service's own, or null.
 KeyChoice ChooseKeyVersions(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
                             const Region* region, const KeyStatus& status = {});
+// The same, with the entry that applies to it, or null.
+KeyChoice ChooseByEntry(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
+                        const Returning* entry, const KeyStatus& status);
 
 }  // namespace rempart::keys

@@ -73,7 +73,7 @@ std::optional<api::TenantKey> RestoreRestrictions(const api::TenantKey& key, con
   return stricter;
 }
 
-KeyState NextKeyState(const KeyInCluster& now, const std::string& namespace_uid, bool was_hiding) {
+KeyState NextKeyState(const KeyInCluster& now, const std::string& namespace_uid) {
   const api::TenantKey& key = now.key;
   // The cache may have a namespace's successor already, while it still has the TenantKey.
   const bool has_namespace =
@@ -84,7 +84,7 @@ KeyState NextKeyState(const KeyInCluster& now, const std::string& namespace_uid,
                  .min_version = key.min_version,
                  .disabled_versions = key.disabled_versions};
   for (const KeyVersionsPtr& one : now.choice.All()) state.key_uids.push_back(one->id);
-  const bool declines_all = IsDecided(now) || (!IsAboutSameKey(now) && !was_hiding);
+  const bool declines_all = IsDecided(now) || (!IsAboutSameKey(now) && !now.status.hides_key);
   if (IsAboutSameKey(now)) state.declined = now.saved->declined;
   for (const KeyVersionsPtr& one : now.stored_keys)
     if (declines_all && !Uses(now.choice, one)) state.declined.insert(one->id);

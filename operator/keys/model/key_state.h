@@ -13,9 +13,6 @@
 
 namespace rempart::keys {
 
-// The reason of the condition Ready, while FindHiddenKeys finds one.
-inline constexpr const char* kHidesRestoredKey = "HidesRestoredKey";
-
 struct KeyState {
   std::string uid, namespace_uid;     // of the TenantKey, and of its Namespace
   std::vector<std::string> key_uids;  // as KeyChoice::All; never empty
@@ -49,7 +46,7 @@ bool IsGivenHiddenKey(const KeyInCluster& now, const std::vector<KeyVersionsPtr>
 std::optional<api::TenantKey> RestoreRestrictions(const api::TenantKey& key, const std::string& key_uid,
                                                   const KeyState& saved);
 
-// For a TenantKey that has a key. `was_hiding`: its status says kHidesRestoredKey.
-KeyState NextKeyState(const KeyInCluster& now, const std::string& namespace_uid, bool was_hiding);
+// For a TenantKey that has a key.
+KeyState NextKeyState(const KeyInCluster& now, const std::string& namespace_uid);
 
 }  // namespace rempart::keys

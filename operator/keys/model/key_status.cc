@@ -26,6 +26,9 @@ KeyStatus ReadKeyStatus(const api::TenantKey& key, const std::string& region) {
   if ((*status)["region"].Str() != region) return read;
   read.latest = std::max<std::int64_t>((*status)["latestVersion"].Int(), 0);
   read.key_uid = (*status)["keyUID"].Str();
+  (*status)["conditions"].ForEachElement([&](kube::View one) {
+    if (one["type"].Str() == "Ready") read.hides_key = one["reason"].Str() == kHidesRestoredKey;
+  });
   (*status)["versions"].ForEachElement([&](kube::View one) {
     if (const auto created = ParseTime(one["created"].Str()); created && one["version"].Int() > 0)
       read.versions.push_back({one["version"].Int(), *created});

@@ -14,6 +14,9 @@
 
 namespace rempart::keys {
 
+// The reason of the condition Ready, while FindHiddenKeys finds one.
+inline constexpr const char* kHidesRestoredKey = "HidesRestoredKey";
+
 // status.pending: a staged key that has the sole right to become the next version.
 struct PendingVersion {
   std::string staged;  // its label in the HSM until then
@@ -29,6 +32,7 @@ struct KeyStatus {
   std::string key_uid;      // KeyVersions::id; "" if an earlier release or CRD did not store it
   std::vector<Version> versions;
   std::optional<PendingVersion> pending;
+  bool hides_key = false;  // the reason of Ready is kHidesRestoredKey
 
   // Whether the status describes this key. Creation times identify the versions.
   bool IsAbout(const KeyVersions& stored_key) const;

@@ -142,21 +142,33 @@ Status ServiceStores::EraseCopiesOf(const std::string& label) {
   return id.empty() ? Status() : unlisted_.Erase([&](const std::string& copy) { return keys::KeyIdOf(copy) == id; });
 }
 
-// As when a restore tool has brought the objects, and keys.root names the wrong key.
-std::string ServiceStores::WarnOfOtherRoots(const keys::KeyRing& ring,
-                                            const std::function<keys::ExpectedKeys()>& expected) {
-  if (!wrapped_) return {};
+// As when a restore tool has brought the objects, and keys.root names the wrong key. Many new TenantKeys share one
+// list.
+Result<ServiceStores::Labels> ServiceStores::LabelsOfOtherRoots() {
+  constexpr std::chrono::seconds kFresh{5};
+  const std::scoped_lock lock(other_roots_mutex_);
+  if (other_roots_ && clock_.Mono() - other_roots_read_ < kFresh) return other_roots_;
+  const auto objects = wrapped_ ? wrapped_->ListOfOtherRoots() : std::vector<keys::WrappedKey>();
+  if (!objects) return Fail(objects.error());
   std::set<std::string> labels;
-  for (const keys::WrappedKey& key : wrapped_->ListOfOtherRoots().value_or(std::vector<keys::WrappedKey>()))
+  for (const keys::WrappedKey& key : *objects)
     if (keys::ReadKeyLabel(key.label)) labels.insert(key.label);
-  if (labels.empty()) return {};
-  const auto needed =
-      keys::VersionsOnlyInCopies({.name = "other", .labels = labels}, {{.labels = ring.Labels()}}, expected());
-  if (needed.empty()) return {};
-  return fmt::format(
-      "the cluster has {} only under a root key that is not configured: add the spec.root of its WrappedKey to "
-      "keys.formerRoots. If that root key is lost, delete the WrappedKey",
-      needed.front());
+  other_roots_read_ = clock_.Mono();
+  return other_roots_ = std::make_shared<const std::set<std::string>>(std::move(labels));
+}
+
+Result<std::vector<keys::KeyLabel>> ServiceStores::LockedVersions(const kube::ObjectKey& name) {
+  const auto in_cluster = LabelsOfOtherRoots();
+  if (!in_cluster) return Fail(in_cluster.error());
+  const std::string prefix = fmt::format("{}{}/{}/", keys::LabelPrefix(options_.rules.region), name.ns, name.name);
+  std::vector<keys::KeyLabel> versions;
+  const auto add = [&](const std::set<std::string>& labels) {
+    for (auto one = labels.lower_bound(prefix); one != labels.end() && one->starts_with(prefix); ++one)
+      versions.push_back(*keys::ReadKeyLabel(*one));
+  };
+  add(**in_cluster);
+  for (const auto& [store, labels] : unlisted_.LabelsByStore()) add(labels);
+  return versions;
 }
 
 Status ServiceStores::CheckCopies(const keys::KeyRing& ring, const std::function<keys::ExpectedKeys()>& expected) {
@@ -168,15 +180,18 @@ Status ServiceStores::CheckCopies(const keys::KeyRing& ring, const std::function
            std::ranges::count(ring.KeysNamed(name), label.key_uid, &keys::KeyVersions::id) == 0;
   });
   std::string warning;
-  for (const keys::StoreContent& copies : Copies()) {
-    const auto needed = keys::VersionsOnlyInCopies(copies, {{.labels = ring.Labels()}}, expected());
-    if (!needed.empty())
-      warning = fmt::format(
-          "only the volume has {}, under a root key that is not configured: set keys.root or keys.formerRoots, and see "
-          "`kubectl rempart key stores`",
-          needed.front());
-  }
-  if (warning.empty()) warning = WarnOfOtherRoots(ring, expected);
+  const auto warn = [&](const keys::StoreContent& other, fmt::format_string<const std::string&> text) {
+    const auto needed = keys::VersionsOnlyInCopies(other, {{.labels = ring.Labels()}}, expected());
+    if (!needed.empty()) warning = fmt::format(text, needed.front());
+  };
+  if (const auto labels = LabelsOfOtherRoots(); labels && !(*labels)->empty())
+    warn({.name = "other", .labels = **labels},
+         "the cluster has {} only under a root key that is not configured: add the spec.root of its WrappedKey to "
+         "keys.formerRoots. If that root key is lost, delete the WrappedKey");
+  for (const keys::StoreContent& copies : Copies())
+    warn(copies,
+         "only the volume has {}, under a root key that is not configured: set keys.root or keys.formerRoots, and see "
+         "`kubectl rempart key stores`");
   const std::scoped_lock lock(mutex_);
   copies_warning_ = std::move(warning);
   return erased;

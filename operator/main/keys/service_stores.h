@@ -9,6 +9,7 @@
 #include "operator/keys/hsm/hsm.h"
 #include "operator/keys/hsm/key_stores.h"
 #include "operator/keys/model/expected_keys.h"
+#include "operator/keys/model/key_label.h"
 #include "operator/keys/stores/store_plan.h"
 #include "operator/keys/wrapped/wrapped_store.h"
 #include "operator/main/keys/keys_options.h"
@@ -48,6 +49,9 @@ class ServiceStores final : public keys::StoreAccess {
   Status RemoveCopies(const std::string& name) override { return unlisted_.RemoveStore(name); }
   Status ShareBackup(const std::set<std::string>& labels) override;
 
+  // The versions of this name under other root keys than the current one, in the cluster and on the volume.
+  Result<std::vector<keys::KeyLabel>> LockedVersions(const kube::ObjectKey& name);
+
   // These are for the thread that maintains the service, after it has loaded the ring.
   Status CollectSharedBackups(const keys::KeyRing& ring);
   // Deletes the unlisted copies of keys that another replica has destroyed, and notes which others no store has.
@@ -70,7 +74,8 @@ class ServiceStores final : public keys::StoreAccess {
   };
   Result<OpenedBackup> OpenWrappedBackup(const keys::TokenBackup& backup) const;
   Status EraseCopiesOf(const std::string& label);
-  std::string WarnOfOtherRoots(const keys::KeyRing& ring, const std::function<keys::ExpectedKeys()>& expected);
+  using Labels = std::shared_ptr<const std::set<std::string>>;
+  Result<Labels> LabelsOfOtherRoots();
 
   // Opens a copy of the backup's token, which is in the state folder meanwhile. One thread at a time.
   Status WithCopyOf(const keys::TokenBackup& backup, const std::function<Status(pkcs11::Token&)>& use);
@@ -91,6 +96,9 @@ class ServiceStores final : public keys::StoreAccess {
   mutable std::shared_mutex mutex_;
   Status may_serve_;            // guarded by mutex_
   std::string copies_warning_;  // guarded by mutex_
+  std::mutex other_roots_mutex_;
+  Labels other_roots_;           // guarded by other_roots_mutex_
+  MonoTime other_roots_read_{};  // likewise
 };
 
 }  // namespace rempart

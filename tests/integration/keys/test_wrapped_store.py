@@ -96,7 +96,7 @@ def test_disabled_root_stops_the_keys_until_it_is_enabled(site: Installation, km
     wait_until("the keys to stop", lambda: "deleted" in service.problem())
 
 
-def test_keys_outlast_an_unavailable_root_for_the_grace_period(site: Installation, kms: CloudKms) -> None:
+def test_keys_outlast_an_unavailable_root_for_the_grace_period(site: Installation, kms: CloudKms, backup: Path) -> None:
     service = site.service
     service.flags["--root-grace"] = "20s"
     kms.rate_limited = 2
@@ -105,6 +105,7 @@ def test_keys_outlast_an_unavailable_root_for_the_grace_period(site: Installatio
     wait_until("the warning", lambda: AT_RISK in service.metrics())
     service.rotate("payments")
     output = service.use("payments")
+    assert "back up again when the root key is available" in site.admin("key", "backup", "--out", backup, status=1).stderr
     assert "root key is unavailable" in wait_until("the keys to stop", service.problem)
     kms.unavailable = False
     service.assert_valid(output)
@@ -289,6 +290,10 @@ def test_keys_under_a_root_key_that_is_not_configured_are_announced(api: Api, si
     service.flags["--root"] = kms.root_uri(kms.create_key())
     site.start_on_empty_volume()
     assert "the cluster has acme/payments version 1 only under a root key" in wait_for_warning(api, service, "hsm")
+    create_key(api, "payments")
+    api.wait_for_condition("TenantKey", "payments", "Ready", "acme", reason="NameUsedBefore")
+    assert len(labels(api, "payments")) == 1
+    api.delete("TenantKey", "payments", "acme")
     service.flags["--former-root"] = kms.root_uri(root)
     service.restart()
     wait_until("the keys", lambda: "acme" in site.admin("key", "list", "--deleted", "-A").stdout)

@@ -37,7 +37,8 @@ class KeyReconcilerTest : public ::testing::Test {
         replica_->facts, replica_->ring, replica_->resolver, replica_->creator, *journal_, states_, uses_, api_,
         context_, clock_, Rules{"france", true}, 0,
         [this](const LedgerEntry& entry) { records_.push_back(entry.event + " " + entry.operation + entry.reason); },
-        [this](const kube::ObjectKey& key) { enqueued_.push_back(key.name); }});
+        [this](const kube::ObjectKey& key) { enqueued_.push_back(key.name); },
+        [this](const kube::ObjectKey&) { return locked_; }});
   }
   void Create(const std::string& uid) {
     api::TenantKey key = test::MakeKey();
@@ -71,7 +72,19 @@ class KeyReconcilerTest : public ::testing::Test {
   std::unique_ptr<KeyJournal> journal_;
   std::unique_ptr<KeyReconciler> reconciler_;
   std::vector<std::string> records_, enqueued_;
+  std::vector<KeyLabel> locked_;
 };
+
+TEST_F(KeyReconcilerTest, CreatesNoKeyBesideOneUnderAnotherRootKeyUntilAnAdminDecides) {
+  locked_ = {{.region = "france", .ns = "acme", .name = "payments", .key_uid = "earlier"}};
+  Create("later");
+  Settle();
+  EXPECT_TRUE(replica_->ring.KeysNamed(kName).empty());
+  EXPECT_THAT((*api_.Read(kName)).status_json, ::testing::HasSubstr("keys.formerRoots"));
+  Decide(false);
+  Settle();
+  EXPECT_EQ(replica_->ring.KeysNamed(kName).size(), 1u);
+}
 
 TEST_F(KeyReconcilerTest, RecordsDeletionsAndDecisionsOnce) {
   Create("first");

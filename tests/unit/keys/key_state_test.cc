@@ -21,7 +21,7 @@ class KeyStateTest : public ::testing::Test {
     key.meta = {.key = {"acme", "payments"}, .uid = "own", .generation = 3};
     Add("own");
     status = {.latest = 1, .key_uid = "own"};
-    saved = NextKeyState(Now(), "namespace", false);
+    saved = NextKeyState(Now(), "namespace");
   }
   KeyVersionsPtr Add(const std::string& id) {
     return stored_keys.emplace_back(
@@ -66,16 +66,16 @@ TEST_F(KeyStateTest, AGrantThatARestoreLostIsGivenAgainUnlessItWasTakenBack) {
 }
 
 TEST_F(KeyStateTest, ATenantKeyKeepsItsNamespaceWhateverTheCacheSaysLater) {
-  EXPECT_EQ(NextKeyState(Now(), "of the next owner", false).namespace_uid, "namespace");
+  EXPECT_EQ(NextKeyState(Now(), "of the next owner").namespace_uid, "namespace");
 }
 
 TEST_F(KeyStateTest, OnlyAKeyThatAppearsLaterIsHiddenAndSeveralAreNotGuessed) {
   Add("of an earlier owner");
   saved = {};
-  saved = NextKeyState(Now(), "namespace", false);
+  saved = NextKeyState(Now(), "namespace");
   EXPECT_THAT(FindHiddenKeys(Now()), IsEmpty());
   const KeyVersionsPtr restored = Add("restored");
-  saved = NextKeyState(Now(), "namespace", false);
+  saved = NextKeyState(Now(), "namespace");
   ASSERT_THAT(FindHiddenKeys(Now()), ElementsAre(restored));
   EXPECT_FALSE(IsGivenHiddenKey(Now(), {restored}));
   region.returning = {{.former = true}};
@@ -83,7 +83,8 @@ TEST_F(KeyStateTest, OnlyAKeyThatAppearsLaterIsHiddenAndSeveralAreNotGuessed) {
   Add("another");
   EXPECT_FALSE(IsGivenHiddenKey(Now(), FindHiddenKeys(Now())));
   region.returning = {{.former = false}};
-  saved = NextKeyState(Now(), "namespace", true);
+  status.hides_key = true;
+  saved = NextKeyState(Now(), "namespace");
   region.returning.clear();
   EXPECT_THAT(FindHiddenKeys(Now()), IsEmpty()) << "NewKey declines them for good";
 }

@@ -238,6 +238,14 @@ class ModelWithRestores(Model):
         super().__init__(site, rng, work, kms)
         self.cluster = cluster
         self.snapshots: list[Snapshot] = []
+        self.service.flags["--ledger-compress"] = []
+
+    def grow_ledger(self) -> None:
+        """As within an hour of ordinary use, the segment that a snapshot's anchor names is closed and compressed."""
+        folder = self.service.state / "ledger"
+        segment, names = max(folder.glob("*.jsonl")), self.usable()
+        if names:
+            wait_until("the compression", lambda: self.service.use(names[0], NAMES[names[0]]) and not segment.exists(), interval=0.02)
 
     def take_snapshots(self) -> None:
         volume = temp_dir("volume")
@@ -252,6 +260,7 @@ class ModelWithRestores(Model):
     def restore_etcd(self) -> None:
         """The service starts once with the snapshot's flags, until the current values are applied again."""
         service, snapshot, flags = self.service, self.rng.choice(self.snapshots), self.service.flags
+        self.grow_ledger()
         self.kill()
         etcd.restore(self.cluster, snapshot.etcd)
         if snapshot.flags != flags:

@@ -7,6 +7,7 @@ import re
 from contextlib import ExitStack
 
 from lib.api import Object, Response, field
+from lib.flux import as_in_git
 from lib.helm import has_helm4, newest_helm, skip_rest_without_helm4
 from lib.paths import temp_dir
 from lib.wait import wait_until
@@ -149,12 +150,6 @@ def stale_helm_values_are_reverted_a_limited_number_of_times(shop: Shop) -> None
     wait_until("an ImageReverted event", lambda: shop.api.items("Event", "shop-a", fieldSelector="reason=ImageReverted"))
     shop.api.wait_for_field("Release", "web-1.2.1", "status.waves.1.workloads.0.reason", "ImageReverted")
     shop.install("shop-a")
-
-
-def as_in_git(resource: Object) -> Object:
-    resource.pop("status", None)
-    field(resource, "spec", {}).pop("aborted", None)
-    return resource | {"metadata": {key: value for key, value in resource["metadata"].items() if key in ("name", "namespace", "labels")}}
 
 
 def history_is_restored_into_a_new_cluster(shop: Shop) -> None:

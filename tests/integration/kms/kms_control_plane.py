@@ -14,6 +14,7 @@ from lib.api import Object, load
 from lib.cluster import Cluster, ClusterClient
 from lib.kms_plugin import SHIPPED, SHIPPED_SOCKET, KmsPlugin, documented
 from lib.net import NO_ANSWER
+from lib.paths import optional_tool
 from lib.process import Process
 from lib.wait import wait_until
 
@@ -74,6 +75,11 @@ class ControlPlane(Cluster):
 
     def migrate(self) -> None:
         self.run("bash", "-eo", "pipefail", "-c", documented("kubectl patch -f -"))
+
+    def run_on_etcd(self, command: str) -> list[str]:
+        """Returns the words that a command with etcdctl prints. Skips the case without etcdctl."""
+        path = f"{os.environ['PATH']}:{optional_tool('prebuilt', 'etcdctl').parent}"
+        return self.run("bash", "-c", command, env={"PATH": path, "ETCDCTL_ENDPOINTS": f"http://127.0.0.1:{self.first_port}"}).stdout.split()
 
     def stored(self) -> dict[str, bytes]:
         """Returns the Secrets of the namespace default as etcd has them."""

@@ -1,6 +1,7 @@
 """The KMS plugin behind the real kube-apiserver. Each scenario is one case, and runs in the background: see conftest.py."""
 import re
 import time
+import unittest
 from concurrent.futures import Future
 
 import pytest
@@ -11,7 +12,7 @@ from kms_two_api_servers import two_api_servers_with_different_keys_are_detected
 from lib import ledger
 from lib.api import ApiError, load
 from lib.checks import firing_alerts
-from lib.kms_plugin import SHIPPED, KmsPlugin
+from lib.kms_plugin import SHIPPED, KmsPlugin, documented
 from lib.wait import wait_until
 
 OUTAGE_SECONDS = 60  # kube-apiserver polls Status once a minute
@@ -82,9 +83,33 @@ def retire_too_early(plugin: KmsPlugin, plane: ControlPlane) -> None:
     plane.assert_all_readable()
 
 
+def check_without_etcd(plugin: KmsPlugin, plane: ControlPlane) -> None:
+    first = plugin.versions()[0]["lastDecrypt"]
+    before = len(ledger.records(plugin.state, event="use", operation="decrypt"))
+    plane.restart_until_ready()
+    plane.assert_all_readable()
+    assert plugin.versions()[0]["lastDecrypt"] == first
+    assert {one["key"] for one in ledger.records(plugin.state, event="use", operation="decrypt")[before:]} == {plugin.versions()[-1]["keyID"]}
+
+
+def check_in_etcd(plane: ControlPlane, current: str) -> None:
+    plane.write("lost")
+    plane.run_on_etcd(documented("etcdctl del").replace("NAMESPACE/NAME", "default/lost"))
+    del plane.written["lost"]
+    count = str(len(plane.written))
+    assert plane.run_on_etcd(documented("| wc -l")) == plane.run_on_etcd(documented("grep -acE")) == [count]
+    for words in ("/registry/secrets/ --prefix --print-value-only | LC_ALL", "etcdctl get /registry/ "):
+        assert plane.run_on_etcd(documented(words)) == [count, current]
+
+
 def migrate_and_retire(plugin: KmsPlugin, plane: ControlPlane, current: str) -> None:
     plane.migrate()
     assert plane.key_ids() == {current: 4}
+    check_without_etcd(plugin, plane)
+    try:
+        check_in_etcd(plane, current)
+    except unittest.SkipTest as why:
+        print(f"skipped the commands with etcdctl: {why}")
     plugin.command("retire", plane.first_key)
     plugin.command("retire", 2)
     plugin.kill()

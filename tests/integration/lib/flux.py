@@ -1,9 +1,15 @@
 """A folder that Flux's own libraries apply, prune and wait for, as kustomize-controller does."""
 import json
 
-from lib.api import Manifest, Object, load
+from lib.api import Manifest, Object, field, load
 from lib.cluster import ClusterClient
 from lib.paths import optional_tool, temp_dir
+
+
+def as_in_git(resource: Object) -> Object:
+    resource.pop("status", None)
+    field(resource, "spec", {}).pop("aborted", None)
+    return resource | {"metadata": {key: value for key, value in resource["metadata"].items() if key in ("name", "namespace", "labels")}}
 
 
 class GitFolder:

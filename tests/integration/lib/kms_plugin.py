@@ -13,6 +13,7 @@ from typing import Self
 
 from lib.api import Object, Objects
 from lib.net import http_get
+from lib.pages import printed_command
 from lib.paths import BIN, ROOT, temp_dir
 from lib.process import Process, run
 from lib.softhsm import MODULE
@@ -24,9 +25,7 @@ SEED = bytes(range(32))  # the API server has the plugin encrypt a seed of this 
 
 
 def documented(words: str) -> str:
-    """Returns the one command line of docs/kms.md that has these words."""
-    (line,) = (one.strip() for one in (ROOT / "docs/kms.md").read_text().splitlines() if one.startswith("    ") and words in one)
-    return line
+    return printed_command("kms.md", words)
 
 
 def encode(*fields: bytes) -> bytes:

@@ -16,6 +16,14 @@ def yaml_block(page: str, words: str) -> str:
     return block
 
 
+def printed_command(page: str, words: str) -> str:
+    """Returns the page's only command that has these words: an indented line, or code in a table."""
+    text = (ROOT / "docs" / page).read_text()
+    commands = re.findall(r"(?m)^ {4,}(\S.*)$", text) + [one for row in re.findall(r"(?m)^\|.*$", text) for one in re.findall(r"`(kubectl .*?)`", row)]
+    (command,) = (one for one in commands if words in one)
+    return command
+
+
 def run_console_block(client: ClusterClient, page: str, words: str, folder: Path, status: int = 0, prelude: str = "") -> None:
     """Runs the page's block that has these words. Each line that it shows as output must be printed, apart from times and counts."""
     def normal(text: str) -> str:

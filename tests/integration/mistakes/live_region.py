@@ -6,6 +6,7 @@ import time
 import uuid
 from collections.abc import Callable
 from contextlib import ExitStack
+from pathlib import Path
 from typing import Any
 
 from pod_runner import DRIVER, PodRunner, volume_spec
@@ -45,12 +46,15 @@ class LiveRegion:
     def close(self) -> None:
         self._stack.close()
 
-    def install(self) -> None:
-        """Starts over with a new cluster. With `kms`, it has the wrapped store."""
+    def start_cluster(self) -> None:
         self.close()
         self.cluster = self._stack.enter_context(Cluster("mistakes", nodes=False))
         self.api, self.folder, self.runner = self.cluster.api, temp_dir("admin"), PodRunner(self.cluster)
         self._stack.callback(self.runner.stop)
+
+    def install(self) -> None:
+        """Starts over with a new cluster. With `kms`, it has the wrapped store."""
+        self.start_cluster()
         self.supplier = self._stack.enter_context(Supplier(self.cluster))
         self.image = self.supplier.image("0.0.1")
         self.cluster.rempart("keygen", "--name", "host", "--out", self.folder / "host.pem")
@@ -134,11 +138,15 @@ class LiveRegion:
     def try_pod(self, image: str = "", **spec: object) -> Response:
         return dry_run(self.api, pod("try", pod_spec(image or self.image, **spec)), "acme")
 
-    def key_client(self) -> KeyClient:
-        """Logs in as one of the tenant's pods. Like that pod, it keeps the CA if the Secret is deleted."""
+    def save_ca(self) -> Path:
+        """Like a tenant's pod, it keeps the CA if the Secret is deleted."""
         if secret := self.api.find("Secret", "rempart-keys-tls", NAMESPACE):
             (self.folder / "ca.crt").write_bytes(base64.b64decode(secret["data"]["ca.crt"]))
-        client, pods = KeyClient("127.0.0.1", self.runner.keys_port, self.folder / "ca.crt"), self.tenant_pods(labelSelector="app=plain")
+        return self.folder / "ca.crt"
+
+    def key_client(self) -> KeyClient:
+        """Logs in as one of the tenant's pods."""
+        client, pods = KeyClient("127.0.0.1", self.runner.keys_port, self.save_ca()), self.tenant_pods(labelSelector="app=plain")
         assert pods, "no pod could use the key"
         kubelet = self.api.as_user(f"system:node:{pods[0]['spec']['nodeName']}", "system:nodes", "system:masters")
         bound = {"apiVersion": "v1", "kind": "Pod", "name": pods[0]["metadata"]["name"], "uid": pods[0]["metadata"]["uid"]}

@@ -152,8 +152,13 @@ class MutantTest : public ProbesTest {
     return text;
   }
   void Install(const kube::Resource& resource, const Json& object) {
-    const auto made = cluster().api().Create(resource, "", object.dump(), {});
-    ASSERT_TRUE(made) << made.error().ToString();
+    // A busy API server may not compile a large policy in time, and may still store it.
+    std::string why;
+    ASSERT_TRUE(AwaitServer([&] {
+      const auto made = cluster().api().Create(resource, "", object.dump(), {});
+      if (!made) why = made.error().ToString();
+      return made || made.error().kind == ErrorKind::kConflict;
+    })) << why;
     installed_.emplace_back(&resource, object["metadata"]["name"].get<std::string>());
   }
 

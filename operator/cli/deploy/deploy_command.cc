@@ -47,6 +47,11 @@ std::optional<api::HelmInstall> FindReport(const DueRelease& due, const std::str
   return found == due.installs.end() ? std::nullopt : std::optional(*found);
 }
 
+std::string_view RepositoryName(std::string_view reference) {
+  const std::string_view path = api::ImageRepository(reference);
+  return path.substr(path.rfind('/') + 1);
+}
+
 // Returns the way out of a failure that the API server's words identify, or "".
 std::string AdviseOnFailure(const HelmRevision& failure, const TenantValues& values) {
   const std::string& why = failure.description;
@@ -156,18 +161,13 @@ class Deployer {
       if (one.channel == arguments_.channel) names.insert(one.helm_release);
     const bool any_follows = !names.empty();
     if (!any_follows) {
-      const std::string repository = due.chart.substr(0, due.chart.find('@'));
-      const auto installed = storage_.ReleasesOfChart(repository.substr(repository.rfind('/') + 1));
+      const auto installed = storage_.ReleasesOfChart(std::string(RepositoryName(due.chart)));
       if (!installed) return Fail(installed.error());
       if (installed->contains(due.helm_release)) return due.helm_release;
       // A generic chart also installs other applications. The registry and the path may differ until now.
-      const auto image_name = [](std::string_view image) {
-        const std::string_view path = api::ImageRepository(image);
-        return path.substr(path.rfind('/') + 1);
-      };
       for (const HelmWorkload& one : *workloads)
         if (installed->contains(one.helm_release) &&
-            std::ranges::find_first_of(one.images, due.images, {}, image_name, image_name) != one.images.end())
+            std::ranges::find_first_of(one.images, due.images, {}, RepositoryName, RepositoryName) != one.images.end())
           names.insert(one.helm_release);
       for (const HelmWorkload& one : *workloads)
         if (!one.channel.empty()) names.erase(one.helm_release);
@@ -316,8 +316,7 @@ class Deployer {
     for (const std::string& secret : secrets.value_or(std::set<std::string>()))
       context_.Show(
           fmt::format("warning: Helm has deleted the Secret {}, which the chart still uses. Create it again from: helm "
-                      "get manifest "
-                      "{} -n {} --revision {}\n",
+                      "get manifest {} -n {} --revision {}\n",
                       Printable(secret, 253), name, ns_.name(), revision - 1));
     const auto in_chart = claims.empty() ? std::set<std::string>() : storage_.Claims(name);
     const auto workloads = claims.empty() ? std::vector<HelmWorkload>() : ns_.ListHelmWorkloads();
@@ -328,8 +327,7 @@ class Deployer {
           }))
         context_.Show(fmt::format(
             "warning: the chart no longer has the claim {0}. It is kept, unless it opted out or is a hook. If its data "
-            "is not needed, run: "
-            "kubectl delete pvc -n {1} {0}\n",
+            "is not needed, run: kubectl delete pvc -n {1} {0}\n",
             claim, ns_.name()));
   }
 
@@ -428,8 +426,7 @@ CommandResult Deploy(DeployArguments arguments, CommandContext& context, const U
   if (HasFlag(arguments.helm_flags, {"--atomic", "--rollback-on-failure", "--cleanup-on-fail"}))
     return Unusable(
         "Helm's own rollback deletes new claims, and ignores onFailure: Stop. Remove --atomic, --rollback-on-failure "
-        "and "
-        "--cleanup-on-fail, and use --follow instead");
+        "and --cleanup-on-fail, and use --follow instead");
   const auto api = context.Connect();
   if (!api) return Unusable(api.error());
   return Deployer(arguments, context, helm, **api).Run();

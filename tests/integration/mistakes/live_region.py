@@ -73,7 +73,7 @@ class LiveRegion:
         self.create_nodes()
         self.helm(self.values)
         self.attest()
-        self.wait("the region", lambda: condition(self.region(), "Ready").get("status") == "True")
+        self.wait("the region", lambda: condition(self.region(), "Ready").get("status") == "True", 3 * TIMEOUT)  # it has 20 policies to compile
         self._deploy_tenant()
         self.ciphertext = self.wait("a ciphertext", lambda: self.key_client().use("payments"))
         self.wait_until_green()

@@ -17,6 +17,7 @@ from lib.net import http_get
 from lib.pages import run_console_block
 from lib.paths import ROOT
 from lib.supplier import custom_resource
+from lib.wait import TIMEOUT
 from lib.workloads import dry_run, pod, pod_spec
 
 LOCATION = ("region", "spec", "hosting", "locations", 0)
@@ -283,7 +284,7 @@ def test_deleted_region_enforces_until_its_last_pod_is_gone(live: LiveRegion, pr
     api.create(pod("older", pod_spec(schedulerName="none")), name)  # it has no node selector, so no cache has it
     api.create(custom_resource("SovereignRegion", name, {"country": "IT", "enforcement": "Enforce", "network": {"egress": []},
                                                          "hosting": {"locations": [{"region": "it", "zones": ["it-1"], "country": "IT"}]}}))
-    api.wait_for_condition("SovereignRegion", name, "SelfTested")
+    api.wait_for_condition("SovereignRegion", name, "SelfTested", timeout=3 * TIMEOUT)
     before = objects()
     api.delete("SovereignRegion", name, propagationPolicy=propagation)
     api.wait_for_field("SovereignRegion", name, "metadata.finalizers", ["rempart.dev/in-use"])  # the garbage collector is done

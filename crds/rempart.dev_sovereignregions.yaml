@@ -1132,7 +1132,7 @@ spec:
                           maxLength: 64
                           type: string
                         keyUID:
-                          description: 'With `FormerKey`, selects one of several former keys by the `status.keyUID` of the TenantKey that used it. Default: the newest.'
+                          description: 'With `FormerKey`, selects one of several former keys by the `status.keyUID` of the TenantKey that used it. Default: that of the last TenantKey.'
                           maxLength: 128
                           minLength: 1
                           type: string
@@ -1158,7 +1158,7 @@ spec:
                           type: array
                           x-kubernetes-list-type: set
                         use:
-                          description: '`FormerKey` reuses the newest key of that name, so existing data stays readable. `NewKey` creates a key that cannot decrypt that data.'
+                          description: '`FormerKey` reuses the last keys of that name, so existing data stays readable. `NewKey` creates a key that cannot decrypt that data.'
                           enum:
                           - FormerKey
                           - NewKey

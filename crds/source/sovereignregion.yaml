@@ -1038,14 +1038,14 @@ spec:
                           maxLength: 64
                         use:
                           description: >-
-                            `FormerKey` reuses the newest key of that name, so existing data stays readable. `NewKey` creates a
+                            `FormerKey` reuses the last keys of that name, so existing data stays readable. `NewKey` creates a
                             key that cannot decrypt that data.
                           type: string
                           enum: [FormerKey, NewKey]
                         keyUID:
                           description: >-
                             With `FormerKey`, selects one of several former keys by the `status.keyUID` of the TenantKey that used
-                            it. Default: the newest.
+                            it. Default: that of the last TenantKey.
                           type: string
                           minLength: 1
                           maxLength: 128

@@ -57,6 +57,7 @@ struct TenantKey {
   std::int64_t uses_per_second = 0, burst = 0;
   Duration rotate_every{0};                     // spec.rotation.every; 0: never
   std::string rotate_after;                     // kRotateAnnotation
+  std::string restore_name;                     // the label of the last Velero restore that wrote the object
   std::int64_t min_version = 1;                 // versions below it are retired
   std::vector<std::int64_t> disabled_versions;  // sorted
   std::optional<DestroyRequest> destroy;        // spec.destroy, if it names this object's uid

@@ -38,13 +38,14 @@ Verdict UsedBefore(const KeyObservation& observed, Language language) {
   for (const KeyVersionsPtr& stored_key : observed.stored_keys | std::views::reverse | std::views::take(5))
     several += fmt::format("{}{} ({})", several.empty() ? "" : ", ", stored_key->id,
                            FormatTime(stored_key->versions.front().created));
-  if (observed.stored_keys.size() > 1)
+  if (KeysOfLastUser(observed.stored_keys).size() < observed.stored_keys.size())
     several = Say(
         language,
         ". Several keys had this name, so add an entry with its namespace and name, above any catch-all entry. "
-        "FormerKey selects the newest key, unless keyUID names one of: {}",
+        "FormerKey selects the key of the last TenantKey, unless keyUID names one of: {}",
         ". Plusieurs clés ont porté ce nom : ajoutez une entrée avec les champs namespace et name, avant toute entrée "
-        "générique. FormerKey sélectionne la clé la plus récente, sauf si keyUID désigne l'une de celles-ci : {}",
+        "générique. FormerKey sélectionne la clé de la dernière TenantKey, sauf si keyUID désigne l'une de celles-ci : "
+        "{}",
         several);
   else
     several.clear();

@@ -39,7 +39,7 @@ Result<bool> KeyReconciler::Recover(KeyObservation& observed, kube::ReconcileCon
   observed.hides_key = !hidden.empty();
   if (!IsGivenHiddenKey(now, hidden)) return false;
   // Until the status names that key, the entry counts as one with this TenantKey's name.
-  Returning entry{key.meta.key.ns, key.meta.key.name, key.meta.created, true, hidden.front()->id};
+  Returning entry{key.meta.key.ns, key.meta.key.name, key.meta.created, true, KeysOfLastUser(hidden).front()->id};
   for (const KeyVersionsPtr& one : choice.All()) entry.other_key_uids.push_back(one->id);
   observed.hidden_key_entry = std::move(entry);
   observed.hides_key = false;

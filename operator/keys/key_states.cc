@@ -26,7 +26,8 @@ Json EncodeKeyState(const kube::ObjectKey& name, const KeyState& state) {
           {"declined", state.declined},
           {"generation", state.generation},
           {"minVersion", state.min_version},
-          {"disabledVersions", state.disabled_versions}};
+          {"disabledVersions", state.disabled_versions},
+          {"restoreName", state.restore_name}};
 }
 
 KeyState DecodeKeyState(const Json& line) {
@@ -36,7 +37,8 @@ KeyState DecodeKeyState(const Json& line) {
   KeyState state{.uid = MemberText(line, "uid"),
                  .namespace_uid = MemberText(line, "namespaceUID"),
                  .generation = number("generation"),
-                 .min_version = number("minVersion")};
+                 .min_version = number("minVersion"),
+                 .restore_name = MemberText(line, "restoreName")};
   for (const Json& one : MemberList(line, "keyUIDs")) state.key_uids.push_back(TextOrEmpty(one));
   for (const Json& one : MemberList(line, "declined")) state.declined.insert(TextOrEmpty(one));
   for (const Json& one : MemberList(line, "disabledVersions"))

@@ -1,22 +1,25 @@
 #include "operator/keys/model/key_choice.h"
 
 #include <algorithm>
+#include <iterator>
 #include <ranges>
 
 namespace rempart::keys {
 namespace {
 
+std::vector<KeyVersionsPtr> FormerKeys(const api::TenantKey& key, std::vector<KeyVersionsPtr> stored_keys) {
+  std::erase_if(stored_keys, [&](const KeyVersionsPtr& one) { return one->id == key.meta.uid; });
+  return stored_keys;
+}
+
 // Returns the key that the entry names; else the one in use, so that a key which appears later replaces none; else the
-// newest.
-KeyVersionsPtr FindFormer(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
-                          const Returning& entry, const KeyStatus& status) {
-  KeyVersionsPtr newest;
-  for (const KeyVersionsPtr& stored_key : stored_keys) {
-    if (stored_key->id == key.meta.uid || (!entry.key_uid.empty() && stored_key->id != entry.key_uid)) continue;
-    if (status.IsAbout(*stored_key)) return stored_key;
-    newest = stored_key;
-  }
-  return newest;
+// one that the last TenantKey used.
+KeyVersionsPtr FindFormer(const std::vector<KeyVersionsPtr>& former, const Returning& entry, const KeyStatus& status) {
+  const auto found = std::ranges::find_if(former, [&](const KeyVersionsPtr& one) {
+    return entry.key_uid.empty() ? status.IsAbout(*one) : one->id == entry.key_uid;
+  });
+  if (found != former.end()) return *found;
+  return former.empty() || !entry.key_uid.empty() ? nullptr : KeysOfLastUser(former).front();
 }
 
 KeyChoice ApplyDecision(const api::TenantKey& key, const std::vector<KeyVersionsPtr>& stored_keys,
@@ -38,10 +41,11 @@ KeyChoice ApplyDecision(const api::TenantKey& key, const std::vector<KeyVersions
   if (decision == nullptr && uses_former) return {Answer::kWaits, nullptr};
   // An entry for many keys, as after a restore, takes no key away from a TenantKey that uses its own.
   if (decision != nullptr && decision->former && (!own || uses_former || by_name)) {
-    // Nor does it guess among several: the newest may be a mistake that was corrected.
-    if (!by_name && !uses_former && decision->key_uid.empty() && stored_keys.size() > 1)
+    // Nor does it guess among the keys of several TenantKeys: the newest may be a mistake that was corrected.
+    const std::vector<KeyVersionsPtr> former = FormerKeys(key, stored_keys);
+    if (!by_name && !uses_former && decision->key_uid.empty() && KeysOfLastUser(former).size() < former.size())
       return {Answer::kWaits, nullptr};
-    if (KeyVersionsPtr former = FindFormer(key, stored_keys, *decision, status)) return {Answer::kHas, former};
+    if (KeyVersionsPtr found = FindFormer(former, *decision, status)) return {Answer::kHas, found};
     if (!own || (!decision->key_uid.empty() && decision->key_uid != own->id)) return {Answer::kFormerMissing, nullptr};
   }
   if (own) return {Answer::kHas, own};
@@ -68,6 +72,22 @@ const Returning* FindDecision(const api::TenantKey& key, const Region* region) {
   return it == region->returning.end() ? nullptr : &*it;
 }
 
+std::vector<KeyVersionsPtr> KeysOfLastUser(const std::vector<KeyVersionsPtr>& stored_keys) {
+  if (stored_keys.empty()) return {};
+  const KeyVersions& newest = *stored_keys.back();
+  std::vector<std::string> users{newest.id};
+  users.insert(users.end(), newest.granted_to.begin(), newest.granted_to.end());
+  std::vector<KeyVersionsPtr> most;
+  for (const std::string& user : users) {
+    std::vector<KeyVersionsPtr> used;
+    std::ranges::copy_if(stored_keys, std::back_inserter(used), [&](const KeyVersionsPtr& one) {
+      return one->destroyed == newest.destroyed && (one->id == user || one->granted_to.contains(user));
+    });
+    if (used.size() > most.size()) most = std::move(used);
+  }
+  return most;
+}
+
 std::vector<KeyVersionsPtr> KeyChoice::All() const {
   std::vector<KeyVersionsPtr> all = others;
   if (versions) all.insert(all.begin(), versions);
@@ -87,9 +107,15 @@ KeyChoice ChooseByEntry(const api::TenantKey& key, const std::vector<KeyVersions
   KeyChoice choice = ApplyDecision(key, stored_keys, entry, status);
   if (!choice.versions) return choice;
   if (choice.versions->destroyed) choice.answer = KeyChoice::Answer::kDestroyed;
+  // An entry that names no keys gives all that the last TenantKey had.
+  std::vector<KeyVersionsPtr> together;
+  if (entry != nullptr && entry->former && entry->key_uid.empty() && entry->other_key_uids.empty())
+    together = KeysOfLastUser(FormerKeys(key, stored_keys));
+  if (std::ranges::count(together, choice.versions) == 0) together.clear();
   // A destroyed key must not decrypt beside a live one, and a live one must not be destroyed with it.
   for (const KeyVersionsPtr& other : stored_keys) {
-    if (other != choice.versions && other->destroyed == choice.versions->destroyed && AlsoUses(key, *other, entry))
+    if (other != choice.versions && other->destroyed == choice.versions->destroyed &&
+        (AlsoUses(key, *other, entry) || std::ranges::count(together, other) > 0))
       choice.others.push_back(other);
   }
   // Another key with the latest version's number does not stand in for it.

@@ -31,6 +31,10 @@ struct KeyChoice {
   std::vector<KeyVersionsPtr> All() const;  // `versions`, then `others`
 };
 
+// Returns the newest of `stored_keys`, and the others that one TenantKey had with it. The oldest is first, and is to
+// encrypt: the later ones were created by mistake, as before a restore.
+std::vector<KeyVersionsPtr> KeysOfLastUser(const std::vector<KeyVersionsPtr>& stored_keys);
+
 // Returns the first entry of spec.tenantKeys.returning that matches, or null. `region` may be null.
 const Returning* FindDecision(const api::TenantKey& key, const Region* region);
 

@@ -52,15 +52,17 @@ std::vector<KeyVersionsPtr> FindHiddenKeys(const KeyInCluster& now) {
 
 bool IsGivenHiddenKey(const KeyInCluster& now, const std::vector<KeyVersionsPtr>& hidden) {
   const Returning* decision = FindDecision(now.key, now.region);
-  return decision != nullptr && decision->former && hidden.size() == 1 &&
-         hidden.front()->algorithm == now.key.algorithm &&
-         (decision->key_uid.empty() || decision->key_uid == hidden.front()->id);
+  const std::vector<KeyVersionsPtr> keys = KeysOfLastUser(hidden);
+  return decision != nullptr && decision->former && !keys.empty() && keys.size() == hidden.size() &&
+         keys.front()->algorithm == now.key.algorithm &&
+         (decision->key_uid.empty() || decision->key_uid == keys.front()->id);
 }
 
 std::optional<api::TenantKey> RestoreRestrictions(const api::TenantKey& key, const std::string& key_uid,
                                                   const KeyState& saved) {
-  // Each edit raises the generation.
-  const bool was_edited = key.meta.uid == saved.uid && key.meta.generation > saved.generation;
+  // Each edit raises the generation. So does a restore over the live object, which also names itself in a label.
+  const bool was_edited = key.meta.uid == saved.uid && key.meta.generation > saved.generation &&
+                          (key.restore_name.empty() || key.restore_name == saved.restore_name);
   const auto is_active = [&](std::int64_t version) { return key.StateOf(version) == api::VersionState::kActive; };
   if (was_edited || key_uid != saved.key_uids.front() || !key.Usable() ||
       (key.min_version >= saved.min_version && std::ranges::none_of(saved.disabled_versions, is_active)))
@@ -82,7 +84,8 @@ KeyState NextKeyState(const KeyInCluster& now, const std::string& namespace_uid)
                  .namespace_uid = has_namespace ? now.saved->namespace_uid : namespace_uid,
                  .generation = key.meta.generation,
                  .min_version = key.min_version,
-                 .disabled_versions = key.disabled_versions};
+                 .disabled_versions = key.disabled_versions,
+                 .restore_name = key.restore_name};
   for (const KeyVersionsPtr& one : now.choice.All()) state.key_uids.push_back(one->id);
   const bool declines_all = IsDecided(now) || (!IsAboutSameKey(now) && !now.status.hides_key);
   if (IsAboutSameKey(now)) state.declined = now.saved->declined;

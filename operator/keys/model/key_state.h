@@ -19,6 +19,7 @@ struct KeyState {
   std::set<std::string> declined{};   // other keys of its name, which it is not meant to have
   std::int64_t generation = 0, min_version = 1;
   std::vector<std::int64_t> disabled_versions{};
+  std::string restore_name{};
   bool operator==(const KeyState&) const = default;
 };
 
@@ -38,7 +39,8 @@ std::vector<KeyVersionsPtr> FindKeysOfPredecessor(const KeyInCluster& now);
 
 // Returns the keys of its name that have appeared since it has its own, and of which no admin has decided.
 std::vector<KeyVersionsPtr> FindHiddenKeys(const KeyInCluster& now);
-// Whether an entry for all TenantKeys makes the hidden key its current one. Among several, it does not guess.
+// Whether an entry for all TenantKeys makes the hidden key its current one. It does not guess among the keys of several
+// TenantKeys.
 bool IsGivenHiddenKey(const KeyInCluster& now, const std::vector<KeyVersionsPtr>& hidden);
 
 // Returns the TenantKey with the versions retired and disabled that `saved` has, if it has lost one of these without an

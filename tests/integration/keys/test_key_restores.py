@@ -14,7 +14,7 @@ from lib import etcd, ledger
 from lib.api import Api, field
 from lib.cloud_kms import ScalewayKms
 from lib.cluster import Cluster
-from lib.key_client import KeyServiceError
+from lib.key_client import KeyServiceError, Output
 from lib.key_consents import Key, grant_roles
 from lib.pages import yaml_block
 from lib.process import run
@@ -86,14 +86,34 @@ def test_pruned_key_comes_back_in_its_namespace_and_in_no_other(api: Api, site: 
         api.wait_for_deletion("Namespace", "sold")
 
 
+def test_velero_restore_over_the_live_key_enables_no_version(api: Api, site: Installation) -> None:
+    output = site.service.use("payments")
+    site.service.rotate("payments")
+    api.patch("TenantKey", "payments", {"spec": {"disabledVersions": [1]}}, "acme")
+    api.wait_for_field("TenantKey", "payments", "status.observedGeneration", 2, "acme")
+    api.patch("TenantKey", "payments", {"metadata": {"labels": {"velero.io/restore-name": "nightly"}}, "spec": {"disabledVersions": None}}, "acme")
+    api.wait_for_field("TenantKey", "payments", "spec.disabledVersions", [1], "acme")
+    api.wait_for_field("TenantKey", "payments", "status.observedGeneration", 4, "acme")
+    api.patch("TenantKey", "payments", {"spec": {"disabledVersions": None}}, "acme")
+    api.wait_for_field("TenantKey", "payments", "status.observedGeneration", 5, "acme")
+    site.service.assert_valid(output)
+
+
 @pytest.mark.parametrize("store", ["softhsm", "root"])
 @pytest.mark.parametrize("git_comes_first", [True, False])
 def test_one_entry_recovers_the_keys_of_a_lost_cluster(cluster: Cluster, api: Api, service_kubeconfig: Path, cleanup: ExitStack, backup: Path,
                                                        store: str, git_comes_first: bool) -> None:
     kms = cleanup.enter_context(ScalewayKms())
     site = Installation(cluster, service_kubeconfig, cleanup, root=kms.root_uri(kms.create_key()) if store == "root" else "")
-    service, outputs = site.service, [site.service.use(*one) for one in SAMPLE_KEYS.items()]
-    service.rotate("payments")
+    outputs = [site.service.use(*one) for one in SAMPLE_KEYS.items()]
+    site.service.rotate("payments")
+    rebuild(api, site, backup, outputs, git_comes_first)
+    if git_comes_first:  # the next backups have the keys of that accident too
+        rebuild(api, site, backup.with_suffix(".2"), outputs, store == "root")
+
+
+def rebuild(api: Api, site: Installation, backup: Path, outputs: list[Output], git_comes_first: bool) -> None:
+    service = site.service
     before = {name: wait_for_key(api, name, latest)["keyUID"] for name, latest in (("payments", 2), ("receipts", 1))}
     site.admin("key", "backup", "--out", backup)
     service.kill()

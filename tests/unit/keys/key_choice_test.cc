@@ -36,6 +36,20 @@ TEST_F(KeyChoiceTest, ATenantKeyHasItsOwn) {
   EXPECT_EQ(ChooseKeyVersions(key_, {older_, own_, newer_}, nullptr).versions, own_);
 }
 
+TEST_F(KeyChoiceTest, KeysThatOneTenantKeyHadTogetherComeBackTogether) {
+  const Returning for_all{"", "", created_, true};
+  EXPECT_EQ(Decide(for_all).answer, Answer::kWaits);
+  KeyVersions recovered = *older_;
+  recovered.granted_to = {"newer"};
+  stored_keys_[0] = std::make_shared<const KeyVersions>(recovered);
+  EXPECT_EQ(Decide(for_all).All(), stored_keys_);
+  EXPECT_EQ(Decide({"acme", "payments", created_, true}).All(), stored_keys_);
+  EXPECT_EQ(Decide({"acme", "payments", created_, true, "newer"}).All(), std::vector{newer_});
+  stored_keys_.insert(stored_keys_.begin(), KeyVersionsOf("of an earlier owner"));
+  EXPECT_EQ(Decide(for_all).answer, Answer::kWaits);
+  EXPECT_EQ(Decide({"acme", "payments", created_, true}).All(), (std::vector{stored_keys_[1], newer_}));
+}
+
 TEST_F(KeyChoiceTest, OfAFormerNameTheRegionsAdminsDecide) {
   EXPECT_EQ(ChooseKeyVersions(key_, stored_keys_, nullptr).answer, Answer::kWaits);
   EXPECT_EQ(ChooseKeyVersions(key_, stored_keys_, &region_).answer, Answer::kWaits);

@@ -100,6 +100,10 @@ TEST_F(KeyStateTest, TheStricterCopyWinsUnlessSomebodyEditedTheTenantKey) {
   EXPECT_FALSE(RestoreRestrictions(stricter.value_or(key), "own", saved));
   ++key.meta.generation;
   EXPECT_FALSE(RestoreRestrictions(key, "own", saved));
+  key.restore_name = "nightly-1";
+  EXPECT_TRUE(RestoreRestrictions(key, "own", saved));
+  saved.restore_name = key.restore_name;
+  EXPECT_FALSE(RestoreRestrictions(key, "own", saved));
   Recreate();
   EXPECT_TRUE(RestoreRestrictions(key, "own", saved));
   EXPECT_FALSE(RestoreRestrictions(key, "a new key", saved));
@@ -109,6 +113,7 @@ TEST_F(KeyStateTest, SurvivesARestartAndADamagedLine) {
   const kube::test::TempDir dir;
   const std::string file = dir.Write("states", "{\"keyUIDs\": 7}\nnot JSON\n");
   saved.declined = {"other"};
+  saved.restore_name = "nightly-1";
   saved.disabled_versions = {1};
   KeyStates states(file, 0);
   EXPECT_TRUE(states.Set(key.meta.key, saved));

@@ -12,7 +12,7 @@ import pytest
 from key_installation import Installation, remove_wrapped_keys
 from key_warnings import wait_for_warning
 
-from lib.api import VERSION, Api
+from lib.api import VERSION, Api, Object
 from lib.cloud_kms import CloudKms, OvhKms, ScalewayKms
 from lib.cluster import Cluster
 from lib.key_client import RETRIABLE, KeyServiceError, TemporaryError, b64
@@ -268,6 +268,21 @@ def test_backup_from_another_replica_counts(site: Installation, backup: Path, cl
 def test_longest_region_name_fits_ovhclouds_context() -> None:
     with OvhKms() as kms:
         run("rempart-keys", "check-hsm", "--root", kms.root_uri(kms.create_key()), "--region", "r" * 63)
+
+
+def test_key_that_was_wrapped_with_a_longer_context_opens() -> None:
+    region = "r" * 63
+
+    class EarlierRelease(OvhKms):
+        """Encrypts as if it had been sent the whole label."""
+
+        max_context = 80
+
+        def _associated_data(self, request: Object) -> bytes:
+            return f"rempart-wrapping/{region}".encode() if "plaintext" in request else super()._associated_data(request)
+
+    with EarlierRelease() as kms:
+        assert "it encrypts and decrypts" in run("rempart-keys", "check-hsm", "--root", kms.root_uri(kms.create_key()), "--region", region).stdout
 
 
 def test_root_key_is_reached_through_a_proxy(kms: CloudKms, root: str) -> None:

@@ -6,7 +6,7 @@ import json
 import re
 from contextlib import ExitStack
 
-from lib.api import Object, Response, field
+from lib.api import Object, Response
 from lib.flux import as_in_git
 from lib.helm import has_helm4, newest_helm, skip_rest_without_helm4
 from lib.paths import temp_dir

@@ -37,9 +37,13 @@ def write(cluster: Cluster, values: dict[str, bytes]) -> None:
     _call(cluster, "txn", {"success": [{"requestPut": {"key": key.encode(), "value": value}} for key, value in values.items()]})
 
 
+def _revision(cluster: Cluster) -> int:
+    return int(_call(cluster, "range", {"key": b"none"})["header"]["revision"])
+
+
 def save(cluster: Cluster) -> Path:
-    """Returns the file that `etcdctl snapshot save` would write."""
-    file = temp_dir("etcd") / "snapshot.db"
+    """Returns the file that `etcdctl snapshot save` would write. Its name is its revision."""
+    file = temp_dir("etcd") / f"{_revision(cluster)}.db"
     pieces = [json.loads(line)["result"] for line in _post(cluster, "maintenance/snapshot", {}).splitlines() if line]
     file.write_bytes(b"".join(base64.b64decode(one["blob"]) for one in pieces))
     return file
@@ -49,12 +53,12 @@ def restore(cluster: Cluster, snapshot: Path) -> None:
     """Restores with the flags that etcd recommends for Kubernetes, and restarts the API server."""
     bootstrap("etcdutl")
     pid_file, data, peer = cluster.state / "pids/etcd.pid", cluster.state / "etcd", f"http://127.0.0.1:{cluster.first_port + 1}"
-    pid, revision = int(pid_file.read_text()), int(_call(cluster, "range", {"key": b"none"})["header"]["revision"])
+    pid, lost = int(pid_file.read_text()), _revision(cluster) - int(snapshot.stem)
     os.kill(pid, signal.SIGKILL)
     wait_until("etcd to exit", lambda: not Path(f"/proc/{pid}/cwd").exists(), interval=0.05)
     pid_file.unlink()
     shutil.rmtree(data)
     # An earlier restore has bumped the revision too, so a fixed amount could lie below the current one.
     run(shell_path("etcdutl_program"), "snapshot", "restore", snapshot, "--data-dir", data, "--name", "node0", "--initial-cluster", f"node0={peer}",
-        "--initial-advertise-peer-urls", peer, "--bump-revision", revision + 1000, "--mark-compacted")
+        "--initial-advertise-peer-urls", peer, "--bump-revision", lost + 1000, "--mark-compacted")
     cluster.restart_api_server()

@@ -19,7 +19,8 @@ def yaml_block(page: str, words: str) -> str:
 def printed_command(page: str, words: str) -> str:
     """Returns the page's only command that has these words: an indented line, or code in a table."""
     text = (ROOT / "docs" / page).read_text()
-    commands = re.findall(r"(?m)^ {4,}(\S.*)$", text) + [one for row in re.findall(r"(?m)^\|.*$", text) for one in re.findall(r"`(kubectl .*?)`", row)]
+    tables = "\n".join(re.findall(r"(?m)^\|.*$", text))
+    commands = re.findall(r"(?m)^ {4,}(\S.*)$", text) + re.findall(r"`(kubectl .*?)`", tables)
     (command,) = (one for one in commands if words in one)
     return command
 

@@ -122,8 +122,13 @@ Result<kube::Outcome> KeyReconciler::ReconcileKey(kube::ReconcileContext& contex
   }
   if (plan.versions && !plan.versions->destroyed && !key->meta.deleting && !observed->hidden_key_entry) {
     const KeyChoice choice = ChooseKeyVersions(*observed);
-    if (Status kept = deps_.ring.Grant(context.key(), key->meta.uid, choice.All()); !kept && outcome)
-      outcome = Fail(std::move(kept).error().While("store the admin's decision in the HSM"));
+    if (Status kept = deps_.ring.Grant(context.key(), key->meta.uid, choice.All()); !kept) {
+      Error error = std::move(kept).error().While("store the admin's decision in the HSM");
+      // The admin removes the entry once the status names the key. But a full HSM must not block a recovery.
+      if (error.reason != pkcs11::kHsmFull && !ReadKeyStatus(*key, deps_.rules.region).IsAbout(*plan.versions))
+        return Fail(std::move(error));
+      if (outcome) outcome = Fail(std::move(error));
+    }
     const bool by_itself =
         saved && saved->key_uids.front() == plan.versions->id && FindDecision(*key, observed->region.get()) == nullptr;
     for (const LedgerEntry& entry : deps_.journal.NoteKey(*key, plan.versions->id, observed->stored_keys.size() > 1,

@@ -96,6 +96,11 @@ TEST_F(KeyReconcilerTest, RecordsDeletionsAndDecisionsOnce) {
   EXPECT_THAT(Settle(), ElementsAre("key-made create", "decision NewKey"));
   EXPECT_EQ(api_.StatusOf(kName)["keyUID"], "second");
   Decide(true);
+  token_.Fail_(Error::Transient("no answer"));
+  replica_->facts.keys.Put(*api_.Read(kName));
+  EXPECT_FALSE(reconciler_->Reconcile(context_));
+  EXPECT_EQ(api_.StatusOf(kName)["keyUID"], "second") << "the HSM has not stored the decision yet";
+  token_.Fail_(std::nullopt);
   EXPECT_THAT(Settle(), ElementsAre("decision FormerKey"));
   EXPECT_EQ(api_.StatusOf(kName)["keyUID"], "first");
   Start();

@@ -3,6 +3,7 @@ import re
 import time
 import unittest
 from concurrent.futures import Future
+from contextlib import suppress
 
 import pytest
 from kms_control_plane import ENCRYPTED_PREFIX, ControlPlane, Scenario
@@ -13,6 +14,7 @@ from lib import ledger
 from lib.api import ApiError, load
 from lib.checks import firing_alerts
 from lib.kms_plugin import SHIPPED, KmsPlugin, documented
+from lib.paths import optional_tool
 from lib.wait import wait_until
 
 OUTAGE_SECONDS = 60  # kube-apiserver polls Status once a minute
@@ -30,6 +32,7 @@ def secrets_survive_migration_rotation_and_retirement(plugin: KmsPlugin, plane: 
     migrate_and_retire(plugin, plane, current)
     turn_encryption_off(plugin, plane)
     plugin.verify_ledger()
+    optional_tool("prebuilt", "etcdctl")  # skips, with its reason, if check_in_etcd could not run
 
 
 def encrypt_existing_secrets(plane: ControlPlane) -> None:
@@ -106,10 +109,8 @@ def migrate_and_retire(plugin: KmsPlugin, plane: ControlPlane, current: str) -> 
     plane.migrate()
     assert plane.key_ids() == {current: 4}
     check_without_etcd(plugin, plane)
-    try:
+    with suppress(unittest.SkipTest):  # the scenario's end reports it
         check_in_etcd(plane, current)
-    except unittest.SkipTest as why:
-        print(f"skipped the commands with etcdctl: {why}")
     plugin.command("retire", plane.first_key)
     plugin.command("retire", 2)
     plugin.kill()

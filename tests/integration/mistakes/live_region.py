@@ -73,7 +73,7 @@ class LiveRegion:
         self.create_nodes()
         self.helm(self.values)
         self.attest()
-        self.wait("the region", lambda: condition(self.region(), "Ready").get("status") == "True", 3 * TIMEOUT)  # it has 20 policies to compile
+        self.wait_for_new_region()
         self._deploy_tenant()
         self.ciphertext = self.wait("a ciphertext", lambda: self.key_client().use("payments"))
         self.wait_until_green()
@@ -130,6 +130,10 @@ class LiveRegion:
             return attempt()
 
         return wait_until(what, synced, timeout, retry=NOT_YET)
+
+    def wait_for_new_region(self) -> None:
+        """Waits longer than usual, because the API server has to compile all its policies."""
+        self.wait("the region", lambda: condition(self.region(), "Ready").get("status") == "True", 3 * TIMEOUT)
 
     def tenant_pods(self, **query: object) -> Objects:
         running = self.api.items("Pod", "acme", fieldSelector="status.phase=Running", **query)

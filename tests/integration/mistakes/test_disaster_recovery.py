@@ -15,7 +15,6 @@ from lib.pages import printed_command, yaml_block
 from lib.paths import ROOT, temp_dir
 from lib.supplier import APPROVERS, public_key
 from lib.tenant_keys import wait_for_key
-from lib.wait import TIMEOUT
 
 PAGE = "disaster-recovery.md"
 PLATFORM = ("hostingprofile/own", "storageclass/block", "namespace/platform")
@@ -64,7 +63,7 @@ def install(old: LiveRegion, new: LiveRegion, folder: Path) -> None:
         follow(new, folder, printed_command(PAGE, words))
     apply_from_git(old, new, PLATFORM)
     new.attest()
-    new.wait("the region", lambda: condition(new.region(), "Ready").get("status") == "True", 3 * TIMEOUT)
+    new.wait_for_new_region()
 
 
 @pytest.mark.parametrize("first", ["git", "keys"])

@@ -28,7 +28,8 @@ FILES_OF_REASONS = (
     "airlock/rollout/workload_list.cc", "api/reception.h", "checks/facts/encryption_text.cc", "checks/facts/locations.h",
     "checks/perimeter_checks.cc", "keys/auth/access.cc", "keys/destruction/destruction_plan.cc", "keys/destruction/destruction_record.h",
     "keys/destruction/destruction_status.cc", "keys/key_plan.cc", "keys/model/key_quota.h", "keys/model/key_status.h",
-    "perimeter/gate/gate_status.cc", "perimeter/nodes/node_events.cc", "perimeter/nodes/node_reconciler.cc", "perimeter/nodes/region_plan.cc",
+    "perimeter/gate/gate_status.cc", "perimeter/nodes/node_events.cc", "perimeter/nodes/node_reconciler.cc",
+    "perimeter/nodes/region_conditions.cc", "perimeter/nodes/region_plan.cc",
     "perimeter/qualification/attestation.cc", "perimeter/qualification/qualification.cc", "perimeter/qualification/verdict.cc",
     "workload/health.cc", "workload/injection.cc", "workload/status_plan.cc", "workload/workload_plan.cc", "workload/workload_plan.h",
 )

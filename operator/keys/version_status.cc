@@ -16,7 +16,8 @@ namespace {
 // What status.versions says about the versions of this key, by number.
 std::map<std::int64_t, WallTime> LastUsesInStatus(const api::TenantKey& key, const KeyVersions& stored_key) {
   std::map<std::int64_t, WallTime> uses;
-  for (const api::KeyVersionStatus& one : api::DecodeKeyVersions(api::StatusBefore(key.status_json))) {
+  const kube::View status = kube::ParseOnThread(key.status_json).value_or(kube::View());
+  for (const api::KeyVersionStatus& one : api::DecodeKeyVersions(status)) {
     const StoredVersion* stored = stored_key.Find(one.version);
     if (stored != nullptr && one.last_used && one.created && FormatTime(*one.created) == FormatTime(stored->created))
       uses[one.version] = *one.last_used;

@@ -247,7 +247,8 @@ Progress ReadProgress(const api::Release& release) {
   progress.state = *state;
   progress.message = MemberText(status, "message");
   progress.attempt = MemberInt(status, "attempt");
-  progress.waves = ReadWaves(status);
+  kube::Document document;  // the caller may hold views of the thread's parser
+  progress.waves = ReadWaves(document.ParseAnswer(release.status_json).value_or(kube::View()));
   progress.since = MemberTime(status, "since");
   // Earlier operators did not write it.
   if (!progress.since)

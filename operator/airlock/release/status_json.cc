@@ -98,7 +98,7 @@ Json WavesJson(const std::vector<WaveProgress>& waves) {
   return list;
 }
 
-std::vector<WaveProgress> ReadWaves(const Json& status) {
+std::vector<WaveProgress> ReadWaves(kube::View status) {
   std::vector<WaveProgress> waves;
   for (const api::WaveStatus& one : api::DecodeWaves(status)) {
     const auto state = ParseWaveState(one.state);

@@ -9,6 +9,7 @@
 #include "operator/airlock/rollout/notifications.h"
 #include "operator/airlock/rollout/waves.h"
 #include "src/base/json_members.h"
+#include "src/kube/decode.h"
 
 namespace rempart::airlock {
 
@@ -16,7 +17,7 @@ inline constexpr std::size_t kMaxStatusMessage = 1000;
 
 // Readers take the object that has the list.
 Json WavesJson(const std::vector<WaveProgress>& waves);
-std::vector<WaveProgress> ReadWaves(const Json& status);
+std::vector<WaveProgress> ReadWaves(kube::View status);
 Json NotificationsJson(const std::vector<Notification>& notifications);
 std::vector<Notification> ReadNotificationList(const Json& status);
 Json ApprovalsJson(const std::vector<ApprovalRecord>& records);

@@ -11,6 +11,7 @@
 #include "operator/api/node_marks.h"
 #include "operator/api/release_state.h"
 #include "operator/api/release_waves.h"
+#include "operator/api/status_members.h"
 #include "operator/api/version_ranges.h"
 #include "src/base/printable.h"
 
@@ -18,22 +19,18 @@ namespace rempart::checks {
 namespace {
 
 using api::FindCondition;
+using api::TimeOrNothing;
 using EventKind = ReleaseEvent::Kind;
 
 constexpr std::size_t kNameBytes = 253, kTextBytes = 1000, kZonesShown = 64, kWaves = 50, kApprovals = 50;
 
 std::string ShownText(kube::View value, std::size_t most = kNameBytes) { return Printable(value.Str(), most); }
 
-std::optional<WallTime> TimeIn(kube::View value) {
-  const auto time = ParseTime(value.Str());
-  return time ? std::optional(*time) : std::nullopt;
-}
-
 void AddIfTrue(kube::View status, std::string_view condition, EventKind kind, std::vector<ReleaseEvent>& events) {
   const kube::View found = FindCondition(status, condition);
   if (found["status"].Str() != "True") return;
-  events.push_back(
-      {kind, TimeIn(found["lastTransitionTime"]), "", kind == EventKind::kVerified ? ShownText(found["message"]) : ""});
+  events.push_back({kind, TimeOrNothing(found["lastTransitionTime"]), "",
+                    kind == EventKind::kVerified ? ShownText(found["message"]) : ""});
 }
 
 // `record` is a Release's status, or an entry of an Airlock's history.
@@ -41,7 +38,8 @@ void AddApprovals(kube::View record, std::vector<ReleaseEvent>& events) {
   const std::size_t before = events.size();
   const auto add = [&](kube::View name, kube::View approval) {
     if (events.size() < before + kApprovals)
-      events.push_back({EventKind::kApproved, TimeIn(approval["at"]), ShownText(name), ShownText(approval["key"])});
+      events.push_back(
+          {EventKind::kApproved, TimeOrNothing(approval["at"]), ShownText(name), ShownText(approval["key"])});
   };
   record["approvals"].ForEachElement([&](kube::View one) { add(one["name"], one); });
   // Older operators recorded only the names.
@@ -68,7 +66,7 @@ void Finish(kube::View record, ReleaseFacts& release) {
   // Always last: a release has been Pending since before its first approval.
   if (!release.state.empty())
     release.events.push_back(
-        {EventKind::kState, TimeIn(record["since"]), release.state, ShownText(record["message"], kTextBytes)});
+        {EventKind::kState, TimeOrNothing(record["since"]), release.state, ShownText(record["message"], kTextBytes)});
 }
 
 ReleaseFacts ReadHistoryEntry(kube::View entry, const std::string& airlock) {
@@ -188,7 +186,7 @@ KeyFacts ReadKeyFacts(kube::View key) {
 std::optional<SiteFacts> ReadSiteFacts(kube::View attestation) {
   constexpr std::size_t kNumberBytes = 24, kMaxAuthorities = 16;
   const kube::View status = attestation["status"];
-  const auto until = TimeIn(status["validUntil"]);
+  const auto until = TimeOrNothing(status["validUntil"]);
   if (!until || !status["reportingYear"].exists() || FindCondition(status, "Valid")["status"].Str() != "True" ||
       status["observedGeneration"].Int(-1) != attestation["metadata"]["generation"].Int())
     return std::nullopt;
@@ -213,8 +211,8 @@ DestructionFacts ReadDestructionFacts(kube::View destruction) {
           .requested_by = ShownText(spec["requestedBy"]),
           .approved_by = ShownText(spec["approvedBy"]),
           .phase = ShownText(status["phase"]),
-          .approved_at = TimeIn(status["approvedAt"]),
-          .destroyed_at = TimeIn(status["destroyedAt"]),
+          .approved_at = TimeOrNothing(status["approvedAt"]),
+          .destroyed_at = TimeOrNothing(status["destroyedAt"]),
           .has_certificate = !status["certificate"].Str().empty(),
           .restored = api::SaysKeyRestored(status)};
 }
@@ -229,7 +227,7 @@ ReleaseFacts ReadReleaseFacts(kube::View release) {
                     .channel = ShownText(spec["channel"]),
                     .version = ShownText(spec["version"]),
                     .urgent = ShownText(spec["urgent"]["reason"], kTextBytes)};
-  read.events.push_back({EventKind::kCreated, TimeIn(meta["creationTimestamp"]), "", ""});
+  read.events.push_back({EventKind::kCreated, TimeOrNothing(meta["creationTimestamp"]), "", ""});
   const kube::View verified = FindCondition(status, "Verified");
   read.is_unsigned = verified["reason"].Str() == "Unsigned";
   // It also ran unsigned if the airlock no longer accepts that.
@@ -262,7 +260,7 @@ std::optional<EvaluationFacts> ReadEvaluationFacts(kube::View release) {
   std::map<std::pair<std::string_view, std::string_view>, WallTime> latest;  // by finding and approver
   status["evaluation"]["accepted"].ForEachElement([&](kube::View one) {
     WallTime& until = latest[{one["id"].Str(), one["by"].Str()}];
-    until = std::max(until, TimeIn(one["until"]).value_or(WallTime()));
+    until = std::max(until, TimeOrNothing(one["until"]).value_or(WallTime()));
   });
   if (!latest.empty()) read.acceptance_expires = std::ranges::min(std::views::values(latest));
   return read;
@@ -303,7 +301,7 @@ SupportAccessFacts ReadSupportAccessFacts(kube::View access) {
           .level = ShownText(spec["level"]),
           .phase = ShownText(status["phase"]),
           .approved_by = ShownText(status["approvedBy"]),
-          .until = TimeIn(spec["until"])};
+          .until = TimeOrNothing(spec["until"])};
 }
 
 }  // namespace rempart::checks

@@ -8,6 +8,7 @@
 #include "operator/airlock/rollout/version.h"
 #include "operator/api/names.h"
 #include "operator/api/release_state.h"
+#include "operator/api/release_waves.h"
 #include "operator/cli/common/field_managers.h"
 #include "operator/cli/common/retry_on_conflict.h"
 #include "operator/cli/release/release_command.h"
@@ -24,7 +25,8 @@ std::optional<ReleaseState> StoredState(const Json& release) {
 
 // Approvers signed that the release stops on failure, because an earlier version may not start on its data.
 std::string WarnOfMigration(const Json& release) {
-  if (ValueAt(release, {"status", "approved", "onFailure"}) != "Stop" || ArrayAt(release, {"status", "waves"}).empty())
+  if (ValueAt(release, {"status", "approved", "onFailure"}) != "Stop" ||
+      api::DecodeWaves(ValueAt(release, {"status"})).empty())
     return {};
   return fmt::format("warning: {} has onFailure: Stop. If it has migrated data, restore that before the rollback\n",
                      TextAtPointer(release, "/metadata/name"));

@@ -2,6 +2,7 @@
 import json
 import re
 import shutil
+from typing import Any
 from urllib.parse import urlsplit
 
 from framework.node import CONTROL_PLANE, POD_TIMEOUT
@@ -9,6 +10,8 @@ from framework.real_cluster import RealCluster, is_ready
 from framework.registries import Registries
 from lib.api import Object, field, load
 from lib.chart import NAMESPACE
+from lib.cluster import ClusterClient
+from lib.pages import Guide
 from lib.paths import CHART, ROOT, temp_dir
 from lib.process import Result
 from lib.wait import wait_until
@@ -21,13 +24,13 @@ class Installation:
     """The region france in Enforce mode, the key service, and the airlock vendor with the approver alice."""
 
     def __init__(self, cluster: RealCluster, registries: Registries) -> None:
-        self._cluster, self._registries, self._folder = cluster, registries, temp_dir("admin")
+        self._cluster, self._registries, self.folder = cluster, registries, temp_dir("admin")
         self.image = registries.rempart_image
         # See boot-sandbox for the address.
         self.registry_egress = [{"to": [{"ipBlock": {"cidr": "10.77.0.5/32"}}], "ports": [{"port": port} for port in registries.ports]}]
-        self.approver_key, self._values = self._folder / "alice.pem", self._folder / "rempart-values.yaml"
-        (self._folder / "charts").symlink_to(ROOT / "charts")
-        shutil.copy(registries.supplier_key, self._folder)
+        self.approver_key, self._values = self.folder / "alice.pem", self.folder / "rempart-values.yaml"
+        (self.folder / "charts").symlink_to(ROOT / "charts")
+        shutil.copy(registries.supplier_key, self.folder)
         for namespace in ("staging", "acme", NAMESPACE):
             cluster.api.create_namespace(namespace)
         for user in ("receiver", "evaluator"):
@@ -54,9 +57,13 @@ class Installation:
         values["keys"]["networkPolicy"] = {"enabled": True}
         return values
 
-    def shell(self, commands: str) -> Result:
+    def shell(self, commands: str, by: ClusterClient | None = None, **options: Any) -> Result:
         """Runs commands from the docs, in the folder that has rempart-values.yaml."""
-        return self._cluster.run("bash", "-exo", "pipefail", "-c", commands, cwd=self._folder, env={"REGISTRY": self._registries.region.host})
+        env = {"REGISTRY": self._registries.region.host}
+        return (by or self._cluster).run("bash", "-eo", "pipefail", "-c", commands, cwd=self.folder, env=env, **options)
+
+    def guide(self, page: str, values: dict[str, object] | None = None) -> Guide:
+        return Guide(page, self.shell, values)
 
     def upgrade(self, *flags: object) -> None:
         """Without flags, it returns to the installed values."""

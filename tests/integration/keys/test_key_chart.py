@@ -144,6 +144,7 @@ def test_commands_name_the_cause_of_an_outage(cluster: Cluster, api: Api, releas
         return cluster.login(user).rempart(*command, "--service-namespace", own, status=2).stderr
 
     assert re.search("is Pending .*nodes are available", error("key-admin", "key", "backup", "--out", work / "backup"))
+    assert "give --service-namespace" in cluster.login("key-admin").rempart("key", "backup", "--out", work / "backup", status=2).stderr
     assert "probably Pending" in error("auditor", "key", "uses", "payments", "-n", own, "--service-account", "rempart-keys-admin")
     api.patch("StatefulSet", "rempart-keys", {"spec": {"replicas": 0}}, own)
     api.wait_for_deletion("Pod", "rempart-keys-0", own)

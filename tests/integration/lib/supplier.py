@@ -55,6 +55,10 @@ class Supplier:
         manifest = {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json", "annotations": {"version": version}}
         return self._push("manifests", manifest)
 
+    def tag(self, version: str) -> None:
+        files = self.registry.files
+        files[f"/v2/{REPOSITORY}/manifests/{version}"] = files[f"/v2/{REPOSITORY}/manifests/{self.digest(version)}"]
+
     def image(self, version: str) -> str:
         return f"{self.host}/{REPOSITORY}@{self.digest(version)}"
 

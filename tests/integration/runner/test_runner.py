@@ -62,7 +62,8 @@ def checkout(tmp_path: Path) -> Checkout:
 
 def test_default_run_has_every_feature_folder(checkout: Checkout) -> None:
     output = checkout.expect(0, r" passed, 0 failed, 2 skipped$")
-    assert {feature for feature in FEATURES if f"== {feature}: 1 passed" not in output} == {"package", "dockerfile", "release", "flux", "keycloak"}
+    named_only = {"package", "dockerfile", "release", "flux", "keycloak", "manual"}
+    assert {feature for feature in FEATURES if f"== {feature}: 1 passed" not in output} == named_only
 
 
 def test_only_ci_waits_for_clang_tidy(checkout: Checkout) -> None:

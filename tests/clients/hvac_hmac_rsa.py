@@ -18,14 +18,24 @@ RSA_KEYS = {"tokens": 2048, "archives": 4096}
 HASH_BITS = (224, 256, 384, 512)
 
 
+def verifies(command: list[str], public_key: str, signature: bytes) -> bool:
+    with tempfile.TemporaryDirectory() as folder:
+        for name, content in {"key.pem": public_key.encode(), "signature.bin": signature, "message.txt": TEXT.encode()}.items():
+            Path(folder, name).write_bytes(content)
+        return subprocess.run(command, cwd=folder, capture_output=True, timeout=20, check=False).returncode == 0
+
+
 def openssl_verifies(public_key: str, signature: bytes, hash_bits: int, salt: int | None) -> bool:
     """With a salt of exactly this length; None is PKCS#1 v1.5."""
     padding = [] if salt is None else ["-sigopt", "rsa_padding_mode:pss", "-sigopt", f"rsa_pss_saltlen:{salt}"]
-    with tempfile.TemporaryDirectory() as folder:
-        for name, content in {"key": public_key.encode(), "signature": signature, "message": TEXT.encode()}.items():
-            Path(folder, name).write_bytes(content)
-        command = ["openssl", "dgst", f"-sha{hash_bits}", *padding, "-verify", "key", "-signature", "signature", "message"]
-        return subprocess.run(command, cwd=folder, capture_output=True, timeout=20, check=False).returncode == 0
+    command = ["openssl", "dgst", f"-sha{hash_bits}", *padding, "-verify", "key.pem", "-signature", "signature.bin", "message.txt"]
+    return verifies(command, public_key, signature)
+
+
+def documented_command() -> list[str]:
+    page = Path(__file__).parents[2] / "docs/reference/keys-api.md"
+    (command,) = (line.split() for line in page.read_text().splitlines() if line.startswith("    openssl dgst"))
+    return command
 
 
 def bytes_of(text: str) -> bytes:
@@ -64,6 +74,8 @@ def rsa_schemes(checks: Checks, service: Service) -> None:
         newest = about["keys"][str(about["latest_version"])]
         checks.equal(f"rsa-{key_bits} is rotated and described", (about["type"], newest["name"], about["supports_signing"]),
                      (f"rsa-{key_bits}", f"rsa-{key_bits}", True))
+        by_default = bytes_of(transit.sign_data(key, hash_input=text)["data"]["signature"])
+        checks.that(f"the manual's command verifies rsa-{key_bits}", verifies(documented_command(), newest["public_key"], by_default))
         for bits in HASH_BITS:
             schemes: list[tuple[dict[str, str], int | None]] = [
                 ({}, (key_bits - bits) // 8 - 2), ({"salt_length": "hash"}, bits // 8), ({"signature_algorithm": "pss", "salt_length": "20"}, 20),

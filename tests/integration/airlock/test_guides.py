@@ -1,14 +1,20 @@
 """Follows the guides of docs/how-to/updates that need real registries. manual/test_update_guides.py follows the others."""
 import json
+import re
 import shutil
+from contextlib import ExitStack
 from functools import partial
 
 import yaml
 from supply_chain import SupplyChain, has, signed, trivy
 
 from lib.api import Object
-from lib.pages import Guide
+from lib.charts import create_chart, package
+from lib.pages import Guide, code_blocks
+from lib.paths import temp_dir
 from lib.process import Result
+from lib.registry import Server
+from lib.scanners import FIXED, scanner_program, write_database
 from lib.workloads import pod_spec, workload
 
 
@@ -56,3 +62,40 @@ def test_images_are_mirrored(chain: SupplyChain) -> None:
     assert f"{chain.region.host}/acme/mirrored:1.0@{digest}" in json.dumps(chain.api.get("Deployment", "mirrored", "acme")["spec"])
     chain.api.delete("Deployment", "mirrored", "acme")
     chain.verify("mirrored", digest)
+
+
+def test_pipeline_scans_a_release_and_cosign_verifies_it_offline(chain: SupplyChain) -> None:
+    def as_vendor(spec: Object) -> None:
+        spec["evidence"]["vulnerabilities"]["signers"] = [chain.key("pipeline")]
+
+    script = next(one for one in code_blocks("how-to/updates/airlock-evidence.md", "sh") if "trivy image" in one)
+    once, each_time = script.replace("quarantine.sas.example", f"{chain.quarantine.host}/sas").split("\n\n")
+    job = temp_dir()
+    prelude = f"cd {job}; export PATH=$PATH:{scanner_program('trivy').parent} TRIVY_CACHE_DIR={write_database('trivy', job / 'database')}\n"
+    shell(chain, prelude + once, "scanner")
+    shutil.copy(job / "scanner.pub", chain.folder / "pipeline.pub")
+    digest = signed(chain, "vendor", packages={"openssl": FIXED})
+    chain.tag("vendor", digest, "2.4.1")
+    chain.declare("vendor", {"platforms": ["linux/amd64"]}, change=as_vendor)
+    chain.wait_for("vendor-2.4.1", "Evaluated", "Missing")
+    shell(chain, prelude + each_time, "scanner")
+    chain.wait_for("vendor-2.4.1", "Evaluated", "Passed")
+
+    chain.approve("vendor-2.4.1")
+    chain.wait_for("vendor-2.4.1", "Promoted", "Promoted")
+    guide = guide_of(chain, "how-to/updates/airlock-reception.md", {"registry.sas.example/acme/web": f"{chain.region.host}/acme/vendor"})
+    has(guide.run("cosign verify", user="approver"), digest)
+
+
+def test_chart_of_an_http_repository_is_pushed_and_signed_offline(chain: SupplyChain, cleanup: ExitStack) -> None:
+    repository = temp_dir()
+    shutil.copy(package(create_chart({}, {}), "2.6.0", "2.6.0"), repository)
+    chain.run("supplier", "helm", "repo", "index", repository)
+    server = cleanup.enter_context(Server(lambda request: request.answer(200, (repository / request.path[1:]).read_bytes())))
+    values: dict[str, object] = {"https://charts.vendor.example": f"http://127.0.0.1:{server.port}", "registry.sas.example": chain.region.host,
+                                 "cosign.key": "vendor.key"}
+    guide = guide_of(chain, "how-to/updates/airlock-chart-review.md", values)
+    (digest,) = re.findall(r"Digest: (\S+)", guide.run("helm pull", "helm push", user="admin"))
+    values["DIGEST"] = digest
+    guide.run("signing-config create", "cosign sign ", user="admin")
+    chain.verify("shop", digest)

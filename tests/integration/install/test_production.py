@@ -18,6 +18,7 @@ from lib.bucket import Bucket
 from lib.cloud_kms import ScalewayKms
 from lib.cluster import Cluster, ClusterClient
 from lib.key_service import KeyService
+from lib.monitoring import create_prometheus_crds
 from lib.oidc import OidcProviders
 from lib.pages import run_console_block
 from lib.paths import ROOT
@@ -130,13 +131,7 @@ def archive_the_ledger(page: Checklist, keys: KeyService, bucket: Bucket) -> Non
 
 
 def turn_on_the_alerts(page: Checklist, cluster: Cluster) -> None:
-    for kind in ("ServiceMonitor", "PrometheusRule"):
-        plural, schema = f"{kind.lower()}s", {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
-        name = f"{plural}.monitoring.coreos.com"
-        cluster.api.apply({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": name}, "spec": {
-            "group": "monitoring.coreos.com", "scope": "Namespaced", "names": {"kind": kind, "plural": plural},
-            "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]}})
-        cluster.api.wait_for_condition("CustomResourceDefinition", name, "Established")
+    create_prometheus_crds(cluster.api)
     page.apply(page.values_of(11))
     assert "prometheusrule.monitoring.coreos.com/rempart" in page.run(11)
 

@@ -3,6 +3,7 @@ import shutil
 
 from lib.kms_plugin import SEED, KmsPlugin, documented
 from lib.nss import NssToken
+from lib.pages import printed_command
 from lib.process import run
 
 
@@ -15,7 +16,8 @@ def test_plugin_changes_its_pin_and_moves_until_the_old_token_is_gone() -> None:
     hsm = NssToken()
     with KmsPlugin(plain=True) as plugin:
         plugin.env["REMPART_KMS_EXPECT_KEY"] = plugin.initialize()
-        saved, pin = shutil.copy(plugin.state / "ledger.pub.pem", plugin.folder), plugin.folder / "pin"
+        shutil.copy(plugin.state / "ledger.pub.pem", plugin.folder)
+        pin = plugin.folder / "pin"
         former_pin = pin.rename(plugin.folder / "former-pin")
         pin.write_text("another PIN")
         plugin.start(f"--former-pin-file={former_pin}")
@@ -39,5 +41,6 @@ def test_plugin_changes_its_pin_and_moves_until_the_old_token_is_gone() -> None:
         assert plugin.call("Decrypt", *new) == [SEED]
         assert [one["state"] for one in plugin.versions()] == ["Gone", "Gone", "Current"]
         plugin.stop()
-        run("kubectl-rempart", "ledger", "verify", plugin.state / "ledger", "--key", saved)
+        verify = printed_command("reference/kms-plugin.md", "ledger verify").replace("/var/lib/rempart-kms", str(plugin.state))
+        run("kubectl-rempart", *verify.split()[2:], cwd=plugin.folder)
         assert not list(plugin.state.glob("former-ledger-*"))

@@ -3,7 +3,7 @@ import json
 
 import yaml
 
-from lib.api import Object
+from lib.api import Api, Object
 from lib.paths import ROOT
 
 ON: Object = {"enabled": True}
@@ -12,6 +12,17 @@ EVERYTHING: Object = {
     "airlock": ON,
     "metrics": {"serviceMonitor": ON, "prometheusRule": ON, "dashboard": ON, "kms": ON},
 }
+
+
+def create_prometheus_crds(api: Api) -> None:
+    """Stands in for the Prometheus operator's CRDs, without their schemas."""
+    for kind in ("ServiceMonitor", "PrometheusRule"):
+        plural, schema = f"{kind.lower()}s", {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+        name = f"{plural}.monitoring.coreos.com"
+        api.apply({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": name}, "spec": {
+            "group": "monitoring.coreos.com", "scope": "Namespaced", "names": {"kind": kind, "plural": plural},
+            "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]}})
+        api.wait_for_condition("CustomResourceDefinition", name, "Established")
 
 
 def of_kind(objects: list[Object], *kinds: str) -> list[Object]:

@@ -41,7 +41,7 @@ def run_console_block(client: ClusterClient, page: str, words: str, folder: Path
         assert line.startswith("$ ") or normal(line.rstrip("…")) in normal(output), output
 
 
-PROGRAMS = r"(kubectl|helm|rempart-\w+|openssl|jq|printf|grep|sed|diff|zstdcat|skopeo|\(umask|\w+=\$\()"
+PROGRAMS = r"(kubectl|helm|cosign|rempart-\w+|openssl|jq|printf|grep|sed|diff|zstdcat|skopeo|\(umask|\w+=\$\()"
 DIFFERS_BETWEEN_RUNS = (r"\d{4}-\d\d-\d\dT[\d:.]+Z", r"\b[0-9a-f]{8}[-0-9a-f]*\b", r"\d+")
 
 

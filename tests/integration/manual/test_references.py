@@ -1,4 +1,4 @@
-"""Runs the remaining commands of the references, of troubleshooting.md, and of the guide for Argo CD."""
+"""Runs the remaining commands of the references, of troubleshooting.md, and of the guides for monitoring and Argo CD."""
 import json
 import re
 import textwrap
@@ -9,6 +9,7 @@ from manual_site import Site
 
 from lib.api import field, load
 from lib.chart import NAMESPACE, render
+from lib.monitoring import create_prometheus_crds
 from lib.net import free_port
 from lib.pages import yaml_block
 from lib.paths import ROOT
@@ -66,6 +67,16 @@ def test_key_service_runs_without_the_chart(site: Site, cleanup: ExitStack) -> N
     site.api.apply(yaml_block("how-to/keys/keys.md", "kind: TenantKey"))
     site.api.wait_for_condition("TenantKey", "payments", "Ready", "acme")
     site.api.delete("TenantKey", "payments", "acme")
+
+
+def test_monitoring(site: Site) -> None:
+    page = "how-to/operate/monitoring.md"
+    create_prometheus_crds(site.api)
+    (block,) = re.findall(r"(?ms)^   ```yaml\n(.*?)^   ```", (ROOT / "docs" / page).read_text())
+    site.write("rempart-values.yaml", (site.folder / "rempart-values.yaml").read_text() + textwrap.dedent(block))
+    guide = site.guide(page)
+    listed = guide.run("helm upgrade", "get servicemonitors")
+    assert "servicemonitor.monitoring.coreos.com/rempart" in listed and "prometheusrule.monitoring.coreos.com/rempart" in listed
 
 
 def test_values_for_argo_cd_render_the_same_objects_each_time(site: Site) -> None:

@@ -15,6 +15,7 @@ from lib.paths import temp_dir
 from lib.scanners import CVE, VULNERABLE, scanner_program, write_database
 from lib.supplier import public_key
 
+PAGE = "how-to/updates/airlock-scanning.md"
 DEBIAN = {"var/lib/dpkg/status": f"Package: openssl\nStatus: install ok installed\nArchitecture: amd64\nVersion: {VULNERABLE}\n\n",
           "etc/debian_version": "12.5\n", "etc/os-release": 'ID=debian\nVERSION_ID="12"\n'}
 
@@ -29,8 +30,7 @@ def secret_volume(cluster: RealCluster, cleanup: ExitStack, name: str, folder: P
 def test_cronjob_finds_a_vulnerability_offline(cluster: RealCluster, registries: Registries, installation: Installation, channel: Channel,
                                                tenant: Tenant, cleanup: ExitStack) -> None:
     api, folder, release = cluster.api, temp_dir("scanner"), channel.release("1.0.0")
-    cluster.rempart("keygen", "--kind", "ecdsa-p256", "--name", "scanner", "--out", folder / "key.pem")
-    cluster.kubectl("create", "secret", "generic", "scanner-key", "-n", NAMESPACE, f"--from-file={folder / 'key.pem'}")
+    installation.guide(PAGE, {"key.pem": folder / "key.pem"}).run("keygen", "create secret")
     cleanup.callback(api.delete, "Secret", "scanner-key", NAMESPACE)
     registries.publish(registries.supplier, channel.repository, "1.0.0", files=DEBIAN)
     cleanup.callback(installation.upgrade)
@@ -47,10 +47,9 @@ def test_cronjob_finds_a_vulnerability_offline(cluster: RealCluster, registries:
             evidence={"vulnerabilities": {"maxSeverity": "Medium", "signers": [{"name": "cronjob", "publicKey": public_key(folder / "key.pem")}]}})
         api.wait_for_condition("Release", release, "Verified", timeout=POD_TIMEOUT)
 
-        cluster.kubectl("create", "job", tool, "--from=cronjob/rempart-scanner", "-n", NAMESPACE)
         cleanup.callback(cluster.kubectl, "delete", "job", tool, "-n", NAMESPACE, "--cascade=foreground", "--ignore-not-found")
-        api.wait_for("Job", tool, lambda job: job["status"].get("conditions"), NAMESPACE, timeout=POD_TIMEOUT)
-        assert "scanned and attested" in cluster.kubectl("logs", f"job/{tool}", "-n", NAMESPACE, "--all-containers").stdout
+        guide = installation.guide(PAGE, {"scan-now": tool})
+        assert "scanned and attested" in guide.run("create job", "kubectl wait", "kubectl logs", timeout=POD_TIMEOUT)
 
     api.wait_for("Release", release, lambda one: len(field(one, "status.evaluation.checks.1.evidence", [])) == 2, timeout=POD_TIMEOUT,
                  what="to cite both reports")

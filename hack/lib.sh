@@ -267,8 +267,8 @@ flux_controllers_dir() { say "$CACHE/tools/flux-controllers-$(cksum <"$FLUX_CONT
 etcdutl_program() { say "$CACHE/tools/etcdutl-$(cksum <"$TOOL_MODULE/etcdutl/go.mod" | cut -d' ' -f1)"; }
 
 # operators_dir: where `hack/bootstrap operators` puts the programs and manifests of third-party operators
-OPERATORS=$ROOT/tests/e2e/operators
-operators_dir() { say "$CACHE/tools/operators-$(cat "$OPERATORS"/*/{go.mod,*.go} | cksum | cut -d' ' -f1)"; }
+OPERATOR_MODULES=$ROOT/tests/e2e/operators
+operators_dir() { say "$CACHE/tools/operators-$(cat "$OPERATOR_MODULES"/*/{go.mod,*.go} | cksum | cut -d' ' -f1)"; }
 
 # conformance_dir: where `hack/bootstrap conformance` puts Kubernetes' e2e tests, and the files for their images
 conformance_dir() { say "$(tools_dir)/conformance"; }

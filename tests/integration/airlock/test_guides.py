@@ -65,7 +65,7 @@ def test_images_are_mirrored(chain: SupplyChain) -> None:
 
 
 def test_pipeline_scans_a_release_and_cosign_verifies_it_offline(chain: SupplyChain) -> None:
-    def as_vendor(spec: Object) -> None:
+    def trust_the_pipeline(spec: Object) -> None:
         spec["evidence"]["vulnerabilities"]["signers"] = [chain.key("pipeline")]
 
     script = next(one for one in code_blocks("how-to/updates/airlock-evidence.md", "sh") if "trivy image" in one)
@@ -76,7 +76,7 @@ def test_pipeline_scans_a_release_and_cosign_verifies_it_offline(chain: SupplyCh
     shutil.copy(job / "scanner.pub", chain.folder / "pipeline.pub")
     digest = signed(chain, "vendor", packages={"openssl": FIXED})
     chain.tag("vendor", digest, "2.4.1")
-    chain.declare("vendor", {"platforms": ["linux/amd64"]}, change=as_vendor)
+    chain.declare("vendor", {"platforms": ["linux/amd64"]}, change=trust_the_pipeline)
     chain.wait_for("vendor-2.4.1", "Evaluated", "Missing")
     shell(chain, prelude + each_time, "scanner")
     chain.wait_for("vendor-2.4.1", "Evaluated", "Passed")
@@ -94,8 +94,7 @@ def test_chart_of_an_http_repository_is_pushed_and_signed_offline(chain: SupplyC
     server = cleanup.enter_context(Server(lambda request: request.answer(200, (repository / request.path[1:]).read_bytes())))
     values: dict[str, object] = {"https://charts.vendor.example": f"http://127.0.0.1:{server.port}", "registry.sas.example": chain.region.host,
                                  "cosign.key": "vendor.key"}
-    guide = guide_of(chain, "how-to/updates/airlock-chart-review.md", values)
-    (digest,) = re.findall(r"Digest: (\S+)", guide.run("helm pull", "helm push", user="admin"))
-    values["DIGEST"] = digest
-    guide.run("signing-config create", "cosign sign ", user="admin")
+    page = "how-to/updates/airlock-chart-review.md"
+    (digest,) = re.findall(r"Digest: (\S+)", guide_of(chain, page, values).run("helm pull", "helm push", user="admin"))
+    guide_of(chain, page, values | {"DIGEST": digest}).run("signing-config create", "cosign sign ", user="admin")
     chain.verify("shop", digest)

@@ -74,8 +74,8 @@ def test_monitoring(site: Site) -> None:
     create_prometheus_crds(site.api)
     (block,) = re.findall(r"(?ms)^   ```yaml\n(.*?)^   ```", (ROOT / "docs" / page).read_text())
     site.write("rempart-values.yaml", (site.folder / "rempart-values.yaml").read_text() + textwrap.dedent(block))
-    guide = site.guide(page)
-    listed = guide.run("helm upgrade", "get servicemonitors")
+    with site.guide(page) as guide:
+        listed = guide.run("helm upgrade", "get servicemonitors")
     assert "servicemonitor.monitoring.coreos.com/rempart" in listed and "prometheusrule.monitoring.coreos.com/rempart" in listed
 
 

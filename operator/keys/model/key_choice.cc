@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <ranges>
+#include <utility>
 
 namespace rempart::keys {
 namespace {
@@ -10,6 +11,18 @@ namespace {
 std::vector<KeyVersionsPtr> FormerKeys(const api::TenantKey& key, std::vector<KeyVersionsPtr> stored_keys) {
   std::erase_if(stored_keys, [&](const KeyVersionsPtr& one) { return one->id == key.meta.uid; });
   return stored_keys;
+}
+
+// Labels have the time only to the second. Within one second, a key that was given back to a TenantKey counts as older
+// than the key that was created for that TenantKey.
+std::vector<KeyVersionsPtr> OldestFirst(const std::vector<KeyVersionsPtr>& keys) {
+  std::vector<KeyVersionsPtr> sorted = keys;
+  std::ranges::stable_sort(sorted, {}, [&](const KeyVersionsPtr& one) {
+    const auto successors =
+        std::ranges::count_if(keys, [&](const KeyVersionsPtr& other) { return one->granted_to.contains(other->id); });
+    return std::pair(one->versions.front().created, -successors);
+  });
+  return sorted;
 }
 
 // Returns the key that the entry names; else the one in use, so that a key which appears later replaces none; else the
@@ -85,7 +98,7 @@ std::vector<KeyVersionsPtr> KeysOfLastUser(const std::vector<KeyVersionsPtr>& st
     });
     if (used.size() > most.size()) most = std::move(used);
   }
-  return most;
+  return OldestFirst(most);
 }
 
 std::vector<KeyVersionsPtr> KeyChoice::All() const {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "tests/support/keys/fakes.h"
 
 namespace rempart::keys::key_choice_test {
@@ -9,9 +11,10 @@ namespace {
 
 using Answer = KeyChoice::Answer;
 
-KeyVersionsPtr KeyVersionsOf(const std::string& id) {
+KeyVersionsPtr KeyVersionsOf(const std::string& id, std::set<std::string> granted_to = {}) {
   KeyVersions stored_key;
   stored_key.id = id;
+  stored_key.granted_to = std::move(granted_to);
   stored_key.versions = {{1, {}, "label-of-" + id}};
   return std::make_shared<const KeyVersions>(std::move(stored_key));
 }
@@ -39,15 +42,25 @@ TEST_F(KeyChoiceTest, ATenantKeyHasItsOwn) {
 TEST_F(KeyChoiceTest, KeysThatOneTenantKeyHadTogetherComeBackTogether) {
   const Returning for_all{"", "", created_, true};
   EXPECT_EQ(Decide(for_all).answer, Answer::kWaits);
-  KeyVersions recovered = *older_;
-  recovered.granted_to = {"newer"};
-  stored_keys_[0] = std::make_shared<const KeyVersions>(recovered);
+  stored_keys_[0] = KeyVersionsOf("older", {"newer"});
   EXPECT_EQ(Decide(for_all).All(), stored_keys_);
   EXPECT_EQ(Decide({"acme", "payments", created_, true}).All(), stored_keys_);
   EXPECT_EQ(Decide({"acme", "payments", created_, true, "newer"}).All(), std::vector{newer_});
   stored_keys_.insert(stored_keys_.begin(), KeyVersionsOf("of an earlier owner"));
   EXPECT_EQ(Decide(for_all).answer, Answer::kWaits);
   EXPECT_EQ(Decide({"acme", "payments", created_, true}).All(), (std::vector{stored_keys_[1], newer_}));
+}
+
+TEST_F(KeyChoiceTest, OfKeysCreatedInOneSecondTheRecoveredOneEncrypts) {
+  const KeyVersionsPtr original = KeyVersionsOf("original", {"first mistake", "second mistake"});
+  stored_keys_ = {original, KeyVersionsOf("first mistake", {"second mistake"}), KeyVersionsOf("second mistake")};
+  std::ranges::sort(stored_keys_, {}, &KeyVersions::id);
+  // The ring orders such keys by their uids, which are random.
+  for (bool more = true; more; more = std::ranges::next_permutation(stored_keys_, {}, &KeyVersions::id).found) {
+    const KeyChoice choice = Decide({"", "", created_, true});
+    EXPECT_EQ(choice.versions, original);
+    EXPECT_EQ(choice.others.size(), 2U);
+  }
 }
 
 TEST_F(KeyChoiceTest, OfAFormerNameTheRegionsAdminsDecide) {
@@ -78,8 +91,7 @@ TEST_F(KeyChoiceTest, ACorrectionIsUndoneOnlyOnPurpose) {
 }
 
 TEST_F(KeyChoiceTest, AGrantOutlivesItsEntryButNotACorrection) {
-  auto granted = std::make_shared<KeyVersions>(*older_);
-  granted->granted_to = {key_.meta.uid};
+  const KeyVersionsPtr granted = KeyVersionsOf("older", {key_.meta.uid});
   stored_keys_ = {granted, newer_};
   EXPECT_EQ(ChooseKeyVersions(key_, stored_keys_, nullptr).versions, granted);
   EXPECT_EQ(ChooseKeyVersions(key_, stored_keys_, nullptr, {.latest = 1, .key_uid = "newer"}).answer, Answer::kWaits)

@@ -1,7 +1,6 @@
 """`rempart-airlock scan` with the real Trivy and Grype, the gaps in their reports, and VEX beside their own handling of it."""
 import json
 import random
-import re
 import urllib.parse
 from contextlib import ExitStack
 from pathlib import Path
@@ -10,7 +9,8 @@ import pytest
 from supply_chain import DEBIAN_12, SupplyChain, has, now, signed
 
 from lib.api import Object, field
-from lib.paths import ROOT, temp_dir
+from lib.pages import code_blocks
+from lib.paths import temp_dir
 from lib.registry import ReferrersRegistry
 from lib.scanners import CVE, FIXED, OFFLINE, VULNERABLE, scanner_program, write_database
 from lib.supplier import public_key
@@ -102,8 +102,7 @@ def test_documented_commands_for_grype_give_a_report_without_a_gap(chain: Supply
     chain.tag("piped", digest, "2.0.0")
     chain.declare("piped", {"platforms": ["linux/amd64"]})
     chain.wait_for("piped-2.0.0", "Evaluated", "Missing")
-    page = (ROOT / "docs/how-to/updates/airlock-evidence.md").read_text()
-    [commands] = [one for one in re.findall(r"```sh\n(.*?)```", page, re.DOTALL) if "grype" in one]
+    [commands] = [one for one in code_blocks("how-to/updates/airlock-evidence.md", "sh") if "grype" in one]
     chain.run("scanner", "env", f"image={chain.quarantine.host}/sas/acme/piped@{digest}", f"PATH={scanner_program('grype').parent}:/usr/bin",
               f"GRYPE_DB_CACHE_DIR={write_database('grype', temp_dir() / 'database')}", "bash", "-ec", commands)
     chain.attest("piped", digest, "https://cosign.sigstore.dev/attestation/vuln/v1", (chain.folder / "report.json").read_text(), key="scanner")

@@ -11,7 +11,9 @@ from lib.wait import wait_until
 
 
 def code_blocks(page: str, language: str) -> list[str]:
-    return re.findall(rf"(?ms)^```{language}\n(.*?)^```", (ROOT / "docs" / page).read_text())
+    """A block inside a list is returned without the list's indentation."""
+    blocks = re.findall(rf"(?ms)^( *)```{language}\n(.*?)^\1```", (ROOT / "docs" / page).read_text())
+    return [re.sub(rf"(?m)^{indent}", "", block) for indent, block in blocks]
 
 
 def yaml_block(page: str, words: str) -> str:

@@ -72,8 +72,7 @@ def test_key_service_runs_without_the_chart(site: Site, cleanup: ExitStack) -> N
 def test_monitoring(site: Site) -> None:
     page = "how-to/operate/monitoring.md"
     create_prometheus_crds(site.api)
-    (block,) = re.findall(r"(?ms)^   ```yaml\n(.*?)^   ```", (ROOT / "docs" / page).read_text())
-    site.write("rempart-values.yaml", (site.folder / "rempart-values.yaml").read_text() + textwrap.dedent(block))
+    site.write("rempart-values.yaml", (site.folder / "rempart-values.yaml").read_text() + yaml_block(page, "serviceMonitor"))
     with site.guide(page) as guide:
         listed = guide.run("helm upgrade", "get servicemonitors")
     assert "servicemonitor.monitoring.coreos.com/rempart" in listed and "prometheusrule.monitoring.coreos.com/rempart" in listed

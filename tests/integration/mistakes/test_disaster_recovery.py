@@ -41,6 +41,8 @@ def back_up(live: LiveRegion) -> Path:
         follow(live, folder, printed_command(PAGE, words))
     follow(live, folder, printed_command("how-to/keys/keys-backup.md", "> pin"))
     live.cluster.rempart("keygen", "--name", "collector", "--out", folder / "collector.pem")
+    # A new ledger is unsigned for up to a minute, and the evidence is incomplete until then.
+    live.wait("the ledger's checkpoint", lambda: any("the ledger is signed" in one.output() for one in live.runner.processes("keys")))
     follow(live, folder, printed_command("how-to/operate/evidence.md", "--evidence evidence --key"))
     save_public_keys(live, folder)
     (folder / "rempart-values.yaml").write_text(json.dumps(live.values))

@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from functools import partial
 
 from field_edits import FieldEdits
-from live_region import NODE_LABEL, PARIS, LiveRegion
+from live_region import PARIS, TENANT_PODS, LiveRegion
 
 from lib.api import Object, Objects, Response, condition, field, load
 from lib.chart import NAMESPACE
@@ -117,8 +117,10 @@ def replace_nodes(live: LiveRegion, _: ExitStack) -> None:
     live.wait("a cluster without pods", no_pod_is_bound)
     live.create_nodes()
     live.attest()
-    # Only the operator qualifies a node, and the second mistake of a pair may stop it.
-    live.wait("the new nodes to qualify", lambda: len(live.api.items("Node", labelSelector=f"{NODE_LABEL}region")) == len(PARIS))
+    # Only the operator qualifies a node, and the second mistake of a pair may stop it. Its label is not enough: RP-102
+    # denies a binding until the node is also in the parameters, which can take seconds after the operator's start.
+    live.wait("the new nodes to qualify", lambda: len(live.tenant_pods()) == TENANT_PODS
+              and live.api.get("PerimeterParameters", "france")["spec"]["nodes"].keys() == set(PARIS))
 
 
 def expire_attestations(live: LiveRegion, undo: ExitStack) -> None:

@@ -40,6 +40,7 @@ def test_cordoned_pods_survive_a_kubelet_restart(cluster: RealCluster, api: Api,
     # An earlier case's failed Release alerts until that case's pods are gone.
     wait_until("deleted Releases to be gone", lambda: not any("deletionTimestamp" in one["metadata"] for one in api.items("Release")), POD_TIMEOUT)
     settled = {"audit": HOLDS, "admission-policies": HOLDS}  # both are unknown for a while after the edit
+    settled |= dict.fromkeys(("key-service", "receiver", "evaluator"), HOLDS)  # the operator may have last read their Leases before they started
     assert wait_for_checks(cluster, {"placement": VIOLATED, **settled}, 1) == {"RempartNoQualifiedNodes/region"}
 
     def create(name: str, dry_run: bool = True, **spec: object) -> Response:

@@ -38,9 +38,11 @@ void AddCachedFacts(const cache::Caches& caches, const perimeter::RegionObservat
   facts.nodes.reserve(observed.nodes.size());
   for (const cache::NodePtr& node : observed.nodes) {
     NodeFacts& added = facts.nodes.emplace_back(NodeFactsOf(*node));
-    // It gets the region's label in a moment.
-    if (added.region.empty() && !std::ranges::binary_search(observed.foreign_nodes, added.name))
-      added.awaits_location_until = WallTime::max();
+    if (!added.region.empty() || std::ranges::binary_search(observed.foreign_nodes, added.name)) continue;
+    // The foreign nodes were listed later, so one that has changed or gone since may not qualify.
+    const cache::NodePtr latest = caches.nodes.Get(node->meta.key);
+    added.joins = latest == node ? added.awaits_location_until == WallTime() : latest && latest->region_label == region;
+    added.awaits_location_until = WallTime::max();
   }
   facts.volumes = caches.volumes.List();
   if (!caches.volumes.synced()) facts.unread.emplace(api::kVolumes.plural, "the operator cannot watch them");

@@ -35,6 +35,7 @@ struct NodeFacts {
   // Why `lost_by` lost it. The node's labels say so only during the grace period, a hold or a pause.
   enum class Loss : std::uint8_t { kUnknown, kMoved, kDisqualified, kHeld } loss = Loss::kUnknown;
   std::string lost_by{};
+  bool joins = false;  // it qualifies, and gets the region's label in a moment: only the operator knows that
 };
 // A Deployment or StatefulSet of Rempart's chart.
 struct ComponentFacts {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,7 +67,8 @@ struct Span {
 struct Observation {
   std::string region;
   WallTime time{}, until{};
-  std::map<SpanKey, SpanNote> spans{};  // empty if the region is gone
+  std::map<SpanKey, SpanNote> spans{};    // empty if the region is gone
+  std::set<std::string> joining_nodes{};  // see NodeFacts::joins
 };
 
 }  // namespace rempart::history

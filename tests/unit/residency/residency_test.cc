@@ -210,6 +210,41 @@ TEST(Residency, EachTenantsReportAgreesWithTheWorld) {
   if (const std::string prefix = Variable("RESIDENCY_REPORT"); !prefix.empty()) simulation.WriteReports(prefix);
 }
 
+TEST(Residency, ANodeThatReturnsBeforeItIsLabelledStartsNoOtherIncident) {
+  constexpr Duration kTick = std::chrono::minutes(2);
+  log::Configure(log::Level::kError, log::Format::kJson);
+  // The grace period lasts three ticks.
+  for (const auto& [ticks_abroad, labels_meanwhile] : {std::pair(1, false), {6, false}, {1, true}}) {
+    SimulatedServer server;
+    SkewedClock clock;
+    const WallTime begin = server.now = clock.truth = ParseTime("2026-10-01T00:00:00Z").value();
+    World world(server, 1, kTick);
+    world.AddLocalVolume("acme", "paris-1");
+    SimulatedOperator simulated(server, clock, kTick, {});
+    const auto run = [&](int ticks) {
+      for (int tick = 0; tick < ticks; ++tick) {
+        server.now = clock.truth += kTick;
+        simulated.Run();
+      }
+    };
+    run(3);
+    world.Relocate("paris-1", kVirginia);
+    run(ticks_abroad);
+    server.now = clock.truth += kTick;
+    world.Relocate("paris-1", "fr-par-1");
+    simulated.RunBeforeNodesAreLabelled(labels_meanwhile);
+    run(3);
+
+    const cli::ReportHistory history{
+        .record = history::ReadRecord(server, "rempart-system", clock).value(), .since = begin, .until = clock.truth};
+    const Json report = Json::parse(cli::ReportJson("acme", {}, history, {.now = clock.truth}));
+    std::vector<std::string> incidents;
+    for (const Json& one : report.at("regions").at(0).at("history").at("incidents"))
+      incidents.push_back(one.at("reason").get<std::string>() + " " + one.at("endedBy").get<std::string>());
+    EXPECT_THAT(incidents, ::testing::ElementsAre("NodeMoved NodeReturned")) << ticks_abroad << " " << labels_meanwhile;
+  }
+}
+
 // With a fix switched off, the simulation must find the fault.
 class SabotagedResidency : public ::testing::Test {
  protected:

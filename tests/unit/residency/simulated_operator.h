@@ -52,6 +52,15 @@ class SimulatedOperator {
   SimulatedOperator& operator=(const SimulatedOperator&) = delete;
   ~SimulatedOperator() { server_.watch = nullptr; }
 
+  // The controllers run side by side, so the checks may see a changed node before it gets its labels.
+  // `labels_meanwhile`: it gets them between the region's look at the nodes and the checks.
+  void RunBeforeNodesAreLabelled(bool labels_meanwhile) {
+    kube::test::FakeContext france({"", "france"});
+    labels_meanwhile_ = labels_meanwhile;
+    regions_.Reconcile(france).value();
+    WriteHistory();
+  }
+
   // Does what is due within one interval of the checks.
   void Run() {
     kube::test::FakeContext france({"", "france"});
@@ -67,6 +76,11 @@ class SimulatedOperator {
     if (has_changed || has_changed_) auditor_.ReconcilePods(france).value();
     regions_.Reconcile(france).value();
     if (has_changed || clock_.Mono() >= audit_due_) Audit(france);
+    WriteHistory();
+  }
+
+ private:
+  void WriteHistory() {
     const history::Lookups lookups{[this](const std::string& name) {
                                      return caches_.namespaces.Get({"", name}) != nullptr;
                                    },
@@ -79,7 +93,6 @@ class SimulatedOperator {
       writer_.Flush(server_, {"rempart-system", {"france"}, lookups, clock_.Now()}, {}).value();
   }
 
- private:
   void LoadPolicies(const kube::Meta& region) {
     proofs_.NoteStored("france", {.uid = region.uid, .generation = region.generation});
     proofs_.NoteLoaded("france", proofs_.Stored("france"), WallTime());
@@ -99,6 +112,7 @@ class SimulatedOperator {
   }
 
   void RunChecks(const perimeter::RegionObservation& observed, perimeter::RegionPlan& plan) {
+    if (std::exchange(labels_meanwhile_, false)) ReconcileNodes();
     checks::Facts facts{.read_at = clock_.Now()};
     facts.policies = facts.policy_bindings = {"france.pods.rempart.dev"};
     checks::AddCachedFacts(caches_, observed, facts);
@@ -143,7 +157,7 @@ class SimulatedOperator {
                           {[](const std::string&) {}, [](const std::string&) {}}};
   history::Writer writer_{settings_.interval};
   std::int64_t generation_ = 0;
-  bool has_changed_ = true;
+  bool has_changed_ = true, labels_meanwhile_ = false;
   MonoTime nodes_due_{}, audit_due_{};
 };
 

@@ -69,6 +69,14 @@ class World {
     return least + static_cast<int>(random_() % static_cast<unsigned>(most - least + 1));
   }
 
+  void Relocate(const std::string& machine, const std::string& zone) {
+    machines_[machine] = zone;
+    server_.Update("nodes", machine, {{"metadata", {{"labels", PlaceLabels(zone)}}}});
+  }
+  void AddLocalVolume(const std::string& tenant, const std::string& machine) {
+    AddVolume(tenant, {.machine = machine});
+  }
+
  private:
   struct Placed {
     std::string tenant{}, machine{}, zone{};  // on a machine, or else in a zone, or else wherever its class is
@@ -214,10 +222,6 @@ class World {
     machines_[name] = zone;
     if (name.starts_with("pool")) pool_.insert(name);
     server_.Store("nodes", {{"metadata", {{"name", name}, {"labels", PlaceLabels(zone)}}}});
-  }
-  void Relocate(const std::string& machine, const std::string& zone) {
-    machines_[machine] = zone;
-    server_.Update("nodes", machine, {{"metadata", {{"labels", PlaceLabels(zone)}}}});
   }
 
   void AddTenant(const std::string& name) {

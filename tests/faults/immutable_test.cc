@@ -93,6 +93,7 @@ TEST_P(Immutable, IsSaidOnceAndHelpedByWhatItSays) {
   EXPECT_THAT(says, HasSubstr(field));
 
   ASSERT_TRUE(AwaitEvent(cluster, key.ns, "ImmutableField", "TenantWorkload", key.name));
+  ASSERT_TRUE(AwaitEvent(cluster, key.ns, "Waiting", "TenantWorkload", key.name));
 
   const int told = counts.Of(status), events = counts.Of(kEvents.Path(key.ns));
   WakeItAllTheSame(cluster, counts, key, 2);

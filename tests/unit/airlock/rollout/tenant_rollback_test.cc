@@ -115,7 +115,8 @@ TEST_F(TenantRollbackTest, IsDeniedWhereItCouldDeleteData) {
 }
 
 TEST_F(TenantRollbackTest, EndsWhenThePreviousReleaseIsWithdrawn) {
-  Add("0.9.0").before = releases[0].before;
+  const Progress rolled_out = releases[0].before;  // Add moves the releases
+  Add("0.9.0").before = rolled_out;
   Run(10min);
   releases[0].aborted = true;
   EXPECT_THAT(Denial(), HasSubstr("web-1.0.0, was withdrawn")) << "and it goes no further back";

@@ -176,7 +176,8 @@ TEST_F(TimelyArchive, WritersThatNeverPauseLoseNothingToTheEndOfASegment) {
   std::size_t appended = 0;
   {
     const std::jthread writer([&](const std::stop_token& stop) {
-      for (; !stop.stop_requested(); ++appended) Use("busy");
+      // If a simulated minute passes during a write, the ledger takes its disk for stalled, and refuses a use.
+      while (!stop.stop_requested()) appended += ledger_->Append(test::Use("busy")) ? 1 : 0;
     });
     while (bucket_->objects.size() < 4) Pass(1min);
   }

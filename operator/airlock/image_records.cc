@@ -13,9 +13,9 @@ namespace {
 
 // A Release that was written by hand has no record of its tags. Suppliers then use the version. A tag without a digit,
 // such as `latest`, moves on to the next build, so it is no name for this one.
-std::vector<std::string> TagsOf(const api::Release& release, const api::ReleaseImage& image) {
+std::string WithTag(const api::Release& release, const api::ReleaseImage& image) {
   const bool is_fixed = image.tag.find_first_of("0123456789") != std::string::npos;
-  return {fmt::format("{}:{}", image.repository, is_fixed ? image.tag : WithoutRevision(release.version))};
+  return fmt::format("{}:{}", image.repository, is_fixed ? image.tag : WithoutRevision(release.version));
 }
 
 // The newest first.
@@ -34,12 +34,12 @@ std::vector<api::ReleasePtr> EarlierReleases(const api::Release& release, const 
 
 api::AssignedImage Assigned(std::string container, std::string text, const api::ReleaseImage& image,
                             const api::Release& release, const std::vector<api::ReleasePtr>& earlier) {
-  api::AssignedImage assigned{std::move(container), std::move(text), TagsOf(release, image)};
+  api::AssignedImage assigned{std::move(container), std::move(text), {WithTag(release, image)}};
   for (const api::ReleasePtr& other : earlier)
     if (const auto same = std::ranges::find(other->images, image.name, &api::ReleaseImage::name);
         same != other->images.end()) {
       assigned.earlier.push_back(same->ref());
-      assigned.earlier.push_back(TagsOf(*other, *same).front());
+      assigned.earlier.push_back(WithTag(*other, *same));
     }
   return assigned;
 }

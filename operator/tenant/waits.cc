@@ -35,7 +35,7 @@ constexpr std::string_view kDescribe = "kubectl describe {0} -n {1}", kRollbackN
 constexpr auto kSkipReasons = std::to_array<SkipReason>({
     {"QuotaExceeded", "a ResourceQuota has no room for its new pods",
      "un ResourceQuota ne laisse pas de place à ses nouveaux pods", "kubectl describe resourcequota -n {1}"},
-    {"RolledBackByTenant", "its tenant has rolled it back", "son locataire est revenu en arrière",
+    {airlock::kRolledBackByTenant, "its tenant has rolled it back", "son locataire est revenu en arrière",
      "kubectl rempart release rollback {2} -n {1} --undo"},
     {kRollbackNotInstalled, "its tenant has asked for that, but the earlier release is not installed yet",
      "son locataire l'a demandé, mais la version précédente n'est pas encore installée",

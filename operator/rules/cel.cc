@@ -32,6 +32,12 @@ bool IsMemberOfAnElement(const Node& item) {
          std::ranges::find(kRoots, item.of[0]->text) == kRoots.end();
 }
 
+// Every request has one, and an optional costs more to compile and to evaluate.
+bool IsOperation(const Node& item) {
+  return item.op == Op::kField && item.text == "operation" && item.of.at(0)->op == Op::kVariable &&
+         item.of[0]->text == "request";
+}
+
 std::string Print(const Node& node);
 
 // What stands before a dot or a bracket, or as an argument.
@@ -92,6 +98,7 @@ std::string Print(const Node& node) {
     case Op::kKey:
       return fmt::format("{}[?{}]", Of(node, 0), Of(node, 1));
     case Op::kText:
+      if (IsOperation(*node.of.at(0))) return "request.operation";
       if (node.number != 0)
         return fmt::format(R"(optional.ofNonZeroValue({}).orValue(""))", Or(*node.of.at(0), "\"\""));
       return Or(*node.of.at(0), "\"\"");

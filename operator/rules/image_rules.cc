@@ -17,15 +17,11 @@ const std::vector<Subject>& Images() {
 
 // What names a registry before the first slash (distribution/reference, splitDockerDomain): a dot, a port, localhost,
 // or an upper-case letter. All else is a path on Docker Hub.
-Bool NamesARegistry(const Text& image) {
-  const Text first = Before(image, "/");
-  return Contains(image, Literal("/")) && (Contains(first, Literal(".")) || Contains(first, Literal(":")) ||
-                                           first == "localhost" || Lower(first) != first);
-}
+Bool NamesARegistry(const Text& image) { return Matches(image, "^([^/]*[.:A-Z][^/]*|localhost)/"); }
 
 Text Registry(const Text& image) {
-  const Text named = If(NamesARegistry(image), Before(image, "/"), Literal("docker.io"));
-  return If(named == "index.docker.io", Literal("docker.io"), named);
+  return If(NamesARegistry(image) && !StartsWith(image, Literal("index.docker.io/")), Before(image, "/"),
+            Literal("docker.io"));
 }
 
 // Without the registry; "library/" stands before the short names of Docker Hub.

@@ -64,11 +64,16 @@ Bool WasOffender(const Rule& rule, const Text& offender) {
   return was;
 }
 
-// The API server's time to compile an expression grows with the square of its length, and the offenders in a whole spec
-// are a long expression. So one loop finds those of both objects.
-Bool KeepsOffendersInSpec(const Rule& rule) {
-  const List new_and_old = MapEach(ListOf({It(), OldObject()["spec"]}),
-                                   [&](const Item& spec) { return Replace(rule.offenders, "it", spec); });
+bool HasOffendersInSpec(const Rule& rule) {
+  return rule.offenders.node && rule.subjects.size() == 1 && rule.subjects.front().ToString() == "spec";
+}
+
+List NewAndOldSpec() { return ListOf({It(), OldObject()["spec"]}); }
+
+// Whether the first spec has no offender that the second lacks, or none at all if it is alone. The offenders in a whole
+// spec are a long expression, which is slow to compile (factoring.h). So one loop finds those of both.
+Bool AddsNoOffender(const Rule& rule, const List& specs) {
+  const List new_and_old = MapEach(specs, [&](const Item& spec) { return Replace(rule.offenders, "it", spec); });
   return All(ListOf({new_and_old}), [](const Item& both) {
     return All(both.ElementAt(0).AsList(),
                [&](const Item& one) { return In(one.AsText(), both.ElementAt(1).AsList()); });
@@ -76,8 +81,7 @@ Bool KeepsOffendersInSpec(const Rule& rule) {
 }
 
 Bool KeepsValue(const Rule& rule) {
-  if (rule.offenders.node && rule.subjects.size() == 1 && rule.subjects.front().ToString() == "spec")
-    return KeepsOffendersInSpec(rule);
+  if (HasOffendersInSpec(rule)) return AddsNoOffender(rule, NewAndOldSpec());
   if (rule.offenders.node) return All(rule.offenders, [&](const Item& one) { return WasOffender(rule, one.AsText()); });
   if (rule.subjects.size() == 1 && !IsList(rule.subjects.front())) {
     const Item field = FieldAt(rule.subjects.front());
@@ -89,14 +93,30 @@ Bool KeepsValue(const Rule& rule) {
   return count <= OfOldObject(count);
 }
 
+bool CanBeOld(const Rule& rule) {
+  return !rule.subjects.empty() && !rule.needs_request && !Uses(rule.holds, "oldObject") &&
+         std::ranges::count(RequestsOf(rule.gate).operations, "UPDATE") > 0;
+}
+
+Bool UpdateKeepsOtherFields(const Rule& rule) {
+  return Request()["operation"].AsText() == "UPDATE" && KeepsOtherFields(rule);
+}
+
 }  // namespace
 
 Bool IsOldViolation(const Rule& rule) {
-  const auto& operations = RequestsOf(rule.gate).operations;
-  if (rule.subjects.empty() || rule.needs_request || Uses(rule.holds, "oldObject") ||
-      std::ranges::count(operations, "UPDATE") == 0)
-    return Truth(false);
-  return Request()["operation"].AsText() == "UPDATE" && KeepsOtherFields(rule) && KeepsValue(rule);
+  return CanBeOld(rule) ? UpdateKeepsOtherFields(rule) && KeepsValue(rule) : Truth(false);
+}
+
+Bool HoldsOrIsOldViolation(const Rule& rule) {
+  const Node& holds = *rule.holds.node;
+  const bool only_forbids_offenders = holds.op == Op::kIsEmpty && holds.of.front() == rule.offenders.node;
+  if (!CanBeOld(rule) || !HasOffendersInSpec(rule) || !only_forbids_offenders)
+    return rule.holds || IsOldViolation(rule);
+  // Two turns, so that an old spec that cannot be read does not deny its own repair.
+  return Any(ListOf({ListOf({It()}), NewAndOldSpec()}), [&](const Item& specs) {
+    return (Size(specs.AsList()) <= Integer(1) || UpdateKeepsOtherFields(rule)) && AddsNoOffender(rule, specs.AsList());
+  });
 }
 
 Bool KeepsInSpec(std::initializer_list<std::string_view> members) {

@@ -13,6 +13,9 @@ namespace rempart::rules {
 // Always false for a rule that reads oldObject itself, or is about who makes the request.
 Bool IsOldViolation(const Rule& rule);
 
+// The same as `rule.holds || IsOldViolation(rule)`, and shorter for some rules.
+Bool HoldsOrIsOldViolation(const Rule& rule);
+
 // Whether an update leaves these members of `spec` as they are, for Rule::same_use.
 Bool KeepsInSpec(std::initializer_list<std::string_view> members);
 

@@ -50,7 +50,7 @@ std::vector<Policy> PausePoliciesOf(api::SovereignRegion region, const PolicyCon
   if (region.rules.enforcement != api::RegionRules::Enforcement::kEnforce) return policies;
   region.rules.pod_security = PausedPodSecurity(region.rules.pod_security);
   std::vector<Rule> all = RulesOf(region, context.rules);
-  for (Rule& rule : all) rule.holds = rule.holds || IsOldViolation(rule);
+  for (Rule& rule : all) rule.holds = HoldsOrIsOldViolation(rule);
   const Json parameters = ParametersOf(region, nodes);
   for (const Gate gate : {Gate::kPods, Gate::kBindings, Gate::kAttachments, Gate::kNamespace}) {
     std::vector<const Rule*> kept;

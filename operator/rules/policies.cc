@@ -118,7 +118,7 @@ std::vector<Policy> PoliciesOf(const api::SovereignRegion& region, const PolicyC
 
 std::vector<Policy> PoliciesOf(std::vector<Rule> rules, const api::SovereignRegion& region,
                                const PolicyContext& context) {
-  for (Rule& rule : rules) rule.holds = rule.holds || IsOldViolation(rule);
+  for (Rule& rule : rules) rule.holds = HoldsOrIsOldViolation(rule);
   std::vector<Policy> policies;
   for (int k = 0; k < kGates; ++k) {
     const auto gate = static_cast<Gate>(k);

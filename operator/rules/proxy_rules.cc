@@ -102,10 +102,15 @@ Text SaidAt(const Item& at, std::string_view path, const ProxyField& field) {
 
 List SaidBy(std::span<const ProxyField> fields) {
   std::vector<Expr> texts;
-  for (const ProxyField& field : fields) {
+  while (!fields.empty()) {
+    const ProxyField& first = fields.front();
+    std::vector<Expr> of_kind;
+    for (; !fields.empty() && fields[0].group == first.group && fields[0].kind == first.kind;
+         fields = fields.subspan(1))
+      of_kind.push_back(SaidAt(It(), fields[0].path, fields[0]) + Literal(" "));
     const Bool concerns =
-        Object()["kind"].AsText() == field.kind && StartsWith(Object()["apiVersion"].AsText(), Literal(field.group));
-    texts.push_back(If(concerns, SaidAt(It(), field.path, field) + Literal(" "), Literal("")));
+        Object()["kind"].AsText() == first.kind && StartsWith(Object()["apiVersion"].AsText(), Literal(first.group));
+    texts.push_back(If(concerns, of_kind.size() == 1 ? Text{of_kind.front()} : Join(ListOf(of_kind), ""), Literal("")));
   }
   return Split(Join(ListOf(texts), ""), " ");
 }

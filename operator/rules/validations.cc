@@ -1,12 +1,16 @@
 #include "operator/rules/validations.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "operator/rules/cel.h"
+#include "operator/rules/factoring.h"
 #include "operator/rules/message.h"
 
 namespace rempart::rules {
@@ -24,6 +28,8 @@ constexpr int kFound = 400;
 constexpr int kBeginnings = 1200;
 // What is asked of each element is written once for each of several lists, up to this.
 constexpr std::size_t kLongestRepeated = 4'000;
+// A longer part of a message becomes a variable, which the server compiles by itself.
+constexpr std::size_t kLongestPart = 2'500;
 
 using Rules = std::vector<const Rule*>;
 
@@ -60,19 +66,39 @@ Bool IsThere(const Item& element, const Subject& subject) {
   return element[std::string_view(subject.path[ListPath(subject).size() + 1])].Present();
 }
 
-List ValuesAt(const Subject& subject, bool texts) {
-  if (!IsOfAList(subject)) return ListOf({ValueAt(subject, texts)});
-  List list = ListAt(subject);
+List ValuesIn(List list, const Subject& subject, bool texts) {
   if (subject.path.back() == "*") return list;
   if (subject.sparse) list = Filter(list, [&](const Item& element) { return IsThere(element, subject); });
   return MapEach(list, [&](const Item& element) { return ValueIn(element, subject, texts); });
 }
 
+// Whether one loop, or one literal list, can have the values of both.
+bool AreReadAlike(const Subject& a, const Subject& b) {
+  return a.sparse == b.sparse && std::ranges::equal(a.path | std::views::drop(ListPath(a).size()),
+                                                    b.path | std::views::drop(ListPath(b).size()));
+}
+
+List ValuesOfAlike(std::span<const Subject> subjects, bool texts) {
+  if (IsOfAList(subjects.front())) {
+    List elements = ListAt(subjects.front());
+    for (const Subject& subject : subjects.subspan(1)) elements = elements + ListAt(subject);
+    return ValuesIn(elements, subjects.front(), texts);
+  }
+  std::vector<Expr> values;
+  for (const Subject& subject : subjects) values.push_back(ValueAt(subject, texts));
+  return ListOf(values);
+}
+
 List ValuesOf(const Rule& rule) {
   List all;
-  for (const Subject& subject : rule.subjects) {
-    const List list = ValuesAt(subject, rule.texts);
-    all = all.node ? all + list : list;
+  for (auto first = rule.subjects.begin(); first != rule.subjects.end();) {
+    // The elements of a literal list must have one type.
+    const auto end = std::find_if_not(first + 1, rule.subjects.end(), [&](const Subject& one) {
+      return AreReadAlike(*first, one) && (rule.texts || IsOfAList(one));
+    });
+    const List values = ValuesOfAlike({first, end}, rule.texts);
+    all = all.node ? all + values : values;
+    first = end;
   }
   return all;
 }
@@ -120,44 +146,65 @@ std::vector<Loop> JoinedLoops(std::vector<Loop> loops) {
   return joined;
 }
 
+// Whether the rule is about several fields, such as annotations, that are seldom set.
+bool IsOfOptionalFields(const Rule& rule) {
+  return IsOfSeveral(rule) && std::ranges::none_of(rule.subjects, IsOfAList) &&
+         ToCel(AlternativesOf(rule.holds).front()) == ToCel(It().AsText() == "");
+}
+
+// The rule is written once, and its loop runs only if a field is set.
+std::string UnsetOrHolds(const Rule& rule) {
+  Bool unset = Truth(true);
+  for (const Subject& subject : rule.subjects) unset = unset && Member(Object(), subject.path).AsText() == "";
+  return fmt::format("({} || {})", ToCel(unset), Holds(rule));
+}
+
+void AddToLoop(const Rule& rule, const Subject& subject, std::vector<Loop>& loops) {
+  const Bool of_each = OfEach(rule, subject);
+  const auto same = std::ranges::find(loops, ListPath(subject), &Loop::path);
+  if (same == loops.end())
+    loops.push_back({ListPath(subject), ListAt(subject), of_each});
+  else
+    same->of_each = FactoredAnd(same->of_each, of_each);
+}
+
 std::string AllHold(const Rules& rules) {
-  std::string all;
-  int parts = 0;
-  const auto add = [&](const std::string& holds) {
-    all.append(parts == 0 ? "" : " && ").append(holds);
-    ++parts;
-  };
+  std::vector<std::string> parts;
   std::vector<Loop> loops;
   for (const Rule* rule : rules) {
     if (std::ranges::find(rules, rule->implied_by, &Rule::id) != rules.end()) continue;
+    if (IsOfOptionalFields(*rule)) {
+      parts.push_back(UnsetOrHolds(*rule));
+      continue;
+    }
     // One that is long, by a region's lists, is written once for all its lists.
     if (!IsOfSeveral(*rule) || (rule->subjects.size() > 1 && ToCel(rule->holds).size() > kLongestRepeated)) {
-      add(Holds(*rule));
+      parts.push_back(Holds(*rule));
       continue;
     }
     for (const Subject& subject : rule->subjects) {
-      if (!IsOfAList(subject)) {
-        add(ToCel(Replace(rule->holds, "it", ValueAt(subject, rule->texts))));
-        continue;
-      }
-      const Bool of_each = OfEach(*rule, subject);
-      const auto same = std::ranges::find(loops, ListPath(subject), &Loop::path);
-      if (same == loops.end())
-        loops.push_back({ListPath(subject), ListAt(subject), of_each});
+      if (IsOfAList(subject))
+        AddToLoop(*rule, subject, loops);
       else
-        same->of_each = same->of_each && of_each;
+        parts.push_back(ToCel(Replace(rule->holds, "it", ValueAt(subject, rule->texts))));
     }
   }
-  for (const Loop& loop : JoinedLoops(std::move(loops))) add(AllOf(loop.list, loop.of_each));
-  return parts == 1 ? all : fmt::format("({})", all);
+  for (const Loop& loop : JoinedLoops(std::move(loops))) parts.push_back(AllOf(loop.list, loop.of_each));
+  return parts.size() == 1 ? parts.front() : fmt::format("({})", fmt::join(parts, " && "));
 }
 
 // An update is asked first whether it is free: a pod that was there before the rules has to end, whatever it would cost
 // to judge it. With all else, which is nearly always as it should be, that comes last.
 std::string OrFree(const std::string& holds, const Bool& free) {
   if (free.node->op == Op::kLiteralBool) return holds;
-  const std::string text = ToCel(free);
-  return fmt::format("(request.operation == \"UPDATE\" && {0}) || {1} || {0}", text, holds);
+  const std::string is_update = ToCel(Request()["operation"].AsText() == "UPDATE");
+  std::string before, after;
+  for (const Bool& one : AlternativesOf(free)) {
+    const bool only_of_updates = one.node->op == Op::kAnd && ToCel({one.node->of.front()}) == is_update;
+    before += only_of_updates ? ToCel(one) + " || " : fmt::format("({} && {}) || ", is_update, ToCel(one));
+    if (!only_of_updates) after += " || " + ToCel(one);
+  }
+  return before + holds + after;
 }
 
 // A match condition is not told of the namespace.
@@ -214,24 +261,36 @@ std::string SaidOf(const Rule& rule, api::RegionRules::Language language, const 
   return fmt::format("{}{}{}{}{}", CelText(before), between, found, between, CelText(after));
 }
 
+// Returns the expression, or the name of a new variable that has it.
+std::string ApartIfLong(const std::string& expression, Json& variables) {
+  if (expression.size() <= kLongestPart) return expression;
+  const std::string name = fmt::format("part{}", variables.size() + 1);
+  variables.push_back({{"name", name}, {"expression", expression}});
+  return "variables." + name;
+}
+
 // A list with what the rule says where it is broken, in three parts; else empty. The server wants the elements of a
 // list to be of one type, and does not know that of what was found.
-std::string WhereBroken(const Rule& rule, api::RegionRules::Language language) {
+std::string WhereBroken(const Rule& rule, api::RegionRules::Language language, Json& variables) {
   if (!IsConstant(rule) && IsOfSeveral(rule))
     return fmt::format("[{}].filter(bad, bad.size() > 0).map(bad, [{}])", FoundText(rule),
                        SaidOf(rule, language, "bad.join(\", \")", ", "));
-  return fmt::format("({} ? [] : [[{}]])", Holds(rule),
-                     IsConstant(rule)
-                         ? CelText(MessageOf(rule, language, "", "")) + ", \"\", \"\""
-                         : SaidOf(rule, language, fmt::format("string({})", WithValue(rule, rule.shown)), ", "));
+  const std::string holds = ApartIfLong(Holds(rule), variables);
+  if (IsConstant(rule))
+    return fmt::format(R"(({} ? [] : [[{}, "", ""]]))", holds, CelText(MessageOf(rule, language, "", "")));
+  const std::string found = ApartIfLong(fmt::format("string({})", WithValue(rule, rule.shown)), variables);
+  return fmt::format("({} ? [] : [[{}]])", holds, SaidOf(rule, language, found, ", "));
 }
 
 // All of it, or all but the rest of what was found, or the beginnings. A header takes no control characters, and the
 // server would drop the warning without a word: what has some is not quoted.
-std::string MessageOfAll(const Rules& rules, const api::SovereignRegion& region) {
+std::string MessageOfAll(const Rules& rules, const api::SovereignRegion& region, Json& variables) {
   std::string each;
-  for (const Rule* rule : rules)
-    each.append(each.empty() ? "" : " + ").append(WhereBroken(*rule, region.rules.language));
+  for (const Rule* rule : rules) {
+    const std::string more = WhereBroken(*rule, region.rules.language, variables);
+    each = each.empty() ? more : fmt::format("{} + {}", ApartIfLong(each, variables), more);
+  }
+  each = ApartIfLong(each, variables);
   const bool enforces = region.rules.enforcement == api::RegionRules::Enforcement::kEnforce;
   const bool french = region.rules.language == api::RegionRules::Language::kFrench;
   const std::string unquotable = french ? "(non affiché : caractères de contrôle)" : "(not shown: control characters)";
@@ -289,10 +348,17 @@ Json ValidationsOf(const Rules& rules, const Bool& free, const api::SovereignReg
   std::string holds = own.empty() ? "true" : OrFree(AllHold(own), free);
   if (!merged.empty()) holds = fmt::format("{} && ({})", AllHold(merged), holds);
   const bool says_the_same = rules.size() == 1 && IsConstant(*rules.front());
-  const std::string says = says_the_same ? "" : MessageOfAll(rules, region);
-  if (std::max(holds.size(), says.size()) <= kLongestExpression && !AskOfTheNamespace(rules, free))
-    return {{"matchConditions", Json::array({{{"name", "broken-rule"}, {"expression", fmt::format("!({})", holds)}}})},
-            {"validations", Json::array({Validation("false", Fallback(rules, region), says)})}};
+  Json variables = Json::array();
+  const std::string says = says_the_same ? "" : MessageOfAll(rules, region, variables);
+  std::size_t said = says.size();
+  for (const Json& one : variables) said += one["expression"].get_ref<const std::string&>().size();
+  if (std::max(holds.size(), said) <= kLongestExpression && !AskOfTheNamespace(rules, free)) {
+    Json spec = {
+        {"matchConditions", Json::array({{{"name", "broken-rule"}, {"expression", fmt::format("!({})", holds)}}})},
+        {"validations", Json::array({Validation("false", Fallback(rules, region), says)})}};
+    if (!variables.empty()) spec["variables"] = std::move(variables);
+    return spec;
+  }
   Json validations = Json::array();
   for (const Rule* rule : rules) validations.push_back(ValidationOf(*rule, free, region.rules.language));
   return {{"validations", std::move(validations)}};

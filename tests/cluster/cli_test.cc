@@ -177,7 +177,7 @@ TEST_F(CliTest, TheServerTakesThePoliciesThatAreThere) {
     if (item["kind"] != api::kAdmissionPolicies.kind || !name.starts_with(region_ + ".")) continue;
     const auto stored = cluster().Get(api::kAdmissionPolicies, {"", name});
     ASSERT_TRUE(stored) << name;
-    for (const char* member : {"matchConditions", "validations", "paramKind"})
+    for (const char* member : {"matchConditions", "variables", "validations", "paramKind"})
       EXPECT_EQ(item["spec"].value(member, Json()), (*stored)["spec"].value(member, Json()))
           << name << ": as the operator's";
   }

@@ -121,6 +121,7 @@ type AdmissionResult struct {
 	IdleKiB     map[string]int    `json:"idleRssKiB"` // of each process, before the load
 	Verdicts    int               `json:"verdicts"`   // that were asked for and right
 	Allocations []Allocations     `json:"allocations"`
+	Edits       []EditCost        `json:"edits"`
 	Turns       []*Turn           `json:"turns"`
 	Kills       []Killed          `json:"kills"`
 	Operators   map[string]int    `json:"operatorRssKiB"`
@@ -141,7 +142,7 @@ func admission(ctx context.Context, arguments []string) error {
 	flags.IntVar(&a.rounds, "rounds", 6, "turns of each subject")
 	flags.IntVar(&a.requests, "requests", 1200, "requests a turn")
 	regions := flags.String("regions", "mutation", "which of them there are: one that taints needs the selector too where others have nodes")
-	phases := flags.String("phases", "allocations,cpu", "what is measured")
+	phases := flags.String("phases", "allocations,edits,cpu", "what is measured")
 	flags.BoolVar(&a.onlyCases, "only-cases", false, "write the cases, and measure nothing")
 	connections := flags.String("connections", "1,8", "how many requests at the same time")
 	flags.Uint64Var(&a.seed, "seed", uint64(time.Now().UnixNano()), "of the order of turns")
@@ -171,6 +172,12 @@ func admission(ctx context.Context, arguments []string) error {
 			return err
 		}
 		a.result.allocationsTable(os.Stdout)
+	}
+	if strings.Contains(*phases, "edits") && !a.onlyCases {
+		if err := a.timeEdits(ctx); err != nil {
+			return err
+		}
+		a.result.editsTable(os.Stdout)
 	}
 	if !strings.Contains(*phases, "cpu") {
 		return a.save()

@@ -7,6 +7,8 @@
 #include <random>
 #include <set>
 
+#include "operator/rules/cel.h"
+#include "operator/rules/evaluate.h"
 #include "operator/rules/judge.h"
 #include "operator/rules/probes.h"
 #include "tests/support/rules/builders.h"
@@ -151,6 +153,45 @@ TEST(OldViolations, AnOldEgressRuleGetsNoMorePodsOrPorts) {
   EXPECT_TRUE(
       Names(OfUpdate(Gate::kPolicies, policy, R"({"spec": {"podSelector": {"matchLabels": null}}})"), "RP-508"));
   EXPECT_TRUE(Names(OfUpdate(Gate::kPolicies, policy, R"({"spec": {"egress": [{}]}})"), "RP-508"));
+}
+
+TEST(OldViolations, TheShortFormOfARuleAdmitsTheSameRequests) {
+  const auto rules = RulesOf(WidestRegion(), {});
+  const Rule& rule = *std::ranges::find(rules, "RP-521", &Rule::id);
+  const Bool whole = rule.holds || IsOldViolation(rule), shortened = HoldsOrIsOldViolation(rule);
+  EXPECT_LT(ToCel(shortened).size(), ToCel(whole).size() * 6 / 10);
+  const Json specs = Json::parse(R"([null, {}, {"service": "web"}, {"service": "a.example"}, {"service": "b.example"},
+                                     {"service": "a.example b.example"}, {"service": 7}])");
+  const auto mapping = [](const Json& spec) {
+    return Json{{"apiVersion", "getambassador.io/v3alpha1"}, {"kind", "Mapping"}, {"spec", spec}};
+  };
+  std::set<bool> verdicts;
+  for (const std::string operation : {"CREATE", "UPDATE"}) {
+    for (const Json& old_spec : specs) {
+      for (const Json& spec : specs) {
+        const Json object = mapping(spec), request = test::RequestBy("tenant", {}, operation);
+        const Json before = operation == "UPDATE" ? mapping(old_spec) : Json();
+        Bindings bindings;
+        bindings.Set("it", ValueOf(&spec));
+        bindings.Set("object", ValueOf(&object));
+        bindings.Set("oldObject", ValueOf(&before));
+        bindings.Set("request", ValueOf(&request));
+        const bool admitted = Evaluate(whole, bindings).IsTrue();
+        EXPECT_EQ(Evaluate(shortened, bindings).IsTrue(), admitted) << before << " to " << object;
+        verdicts.insert(admitted);
+      }
+    }
+  }
+  EXPECT_EQ(verdicts.size(), 2U);
+}
+
+// The API server's time to compile an expression grows with the square of its length.
+TEST(OldViolations, NoExpressionOfAWideRegionIsLong) {
+  for (const auto& [name, policy, binding] : PoliciesOf(WidestRegion(), test::Context()))
+    for (const char* list : {"matchConditions", "variables", "validations"})
+      for (const Json& one : policy["spec"].value(list, Json::array()))
+        for (const char* field : {"expression", "messageExpression"})
+          EXPECT_LT(one.value(field, "").size(), 18'000U) << name << ": " << list;
 }
 
 TEST(OldViolations, EachPolicyStillHasOneMatchCondition) {

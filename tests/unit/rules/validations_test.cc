@@ -6,6 +6,7 @@
 
 #include "operator/api/secret_provider.h"
 #include "operator/rules/cel.h"
+#include "operator/rules/factoring.h"
 #include "tests/support/rules/builders.h"
 
 namespace rempart::rules::validations_test {
@@ -48,14 +49,18 @@ TEST(Validations, GoThroughEachListOnceAndAskFirstWhetherAnUpdateIsFree) {
   const std::string expression = Condition(At(Gate::kPods));
   for (const char* list : {"?containers", "?initContainers", "?ephemeralContainers", "?volumes"})
     EXPECT_EQ(Count(expression, list), 1U) << list << ": several rules are asked of them";
-  EXPECT_EQ(Count(expression, ".all(it, "), 2U) << "of containers of all kinds the same is asked";
+  EXPECT_EQ(Count(expression, ").all(it, "), 2U) << "of containers of all kinds the same is asked";
   EXPECT_THAT(expression, HasSubstr("(!has(it.image) || ")) << "few volumes are images";
-  EXPECT_THAT(expression, Not(HasSubstr("matches("))) << "what is released is a digest: one rule implies the other";
+  EXPECT_THAT(expression, Not(HasSubstr("@sha256"))) << "what is released is a digest: one rule implies the other";
   EXPECT_THAT(expression, HasSubstr(R"(((object.?spec.?nodeName.orValue("") == "") || (object.?spec.?nodeName)"))
       << "one value wants no loop";
-  const std::string free = ToCel(RequestsOf(Gate::kPods).free);
-  EXPECT_THAT(expression, StartsWith(R"(!((request.operation == "UPDATE" && )" + free + ") || "));
-  EXPECT_THAT(expression, ::testing::EndsWith(" || " + free + ")"));
+  const std::vector<Bool> free = AlternativesOf(RequestsOf(Gate::kPods).free);
+  ASSERT_EQ(free.size(), 2U);
+  const std::string unchanged = ToCel(free[0]), mirrored = ToCel(free[1]);
+  EXPECT_THAT(expression,
+              StartsWith("!(" + unchanged + R"( || ((request.operation == "UPDATE") && )" + mirrored + ") || "));
+  EXPECT_THAT(expression, ::testing::EndsWith(" || " + mirrored + ")"));
+  EXPECT_EQ(Count(expression, unchanged), 1U) << "only an update can be unchanged";
   EXPECT_THAT(expression, Not(HasSubstr("variables."))) << "each costs an evaluation of its own";
 }
 
@@ -99,7 +104,9 @@ TEST(Validations, AskARuleThatIsImpliedWhereTheOtherIsNotThere) {
 
 TEST(Validations, TellOfEveryRule) {
   const OfGate of = RulesAt(Gate::kPods, test::Region());
-  const std::string says = Text(Validation(At(Gate::kPods)), "messageExpression");
+  const Json spec = At(Gate::kPods);
+  std::string says = Text(Validation(spec), "messageExpression");
+  for (const Json& part : spec.value("variables", Json::array())) says += Text(part, "expression");
   for (const Rule* rule : of.rules) EXPECT_THAT(says, HasSubstr(rule->id + (rule->subjects.empty() ? ": " : " ")));
   EXPECT_THAT(
       says,

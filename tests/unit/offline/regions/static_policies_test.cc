@@ -23,7 +23,7 @@ api::SovereignRegion France() {
   region.meta.key.name = "france";
   region.meta.uid = "u";
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
-  region.rules.images.emplace();
+  region.rules.images.emplace(api::RegionRules::Images());
   region.rules.images->registries = {"registry.sas.example", "docker.io/acme"};
   region.rules.images->require_release = true;
   region.rules.images->released = {"sha256:" + std::string(64, 'a')};
@@ -79,7 +79,7 @@ TEST(StaticPolicies, LeaveOutAListThatIsTooLong) {
   ASSERT_EQ(made.left_out.size(), 3U);
   EXPECT_THAT(made.left_out[2], HasSubstr("RP-303: 10001 entries"));
   EXPECT_LT(made.manifests.size(), 200'000U);
-  EXPECT_THAT(made.manifests, HasSubstr(R"(|| it.?image.orValue(\"\").matches(\"@sha256:[0-9a-f]{64}$\"))"))
+  EXPECT_THAT(made.manifests, HasSubstr(R"(&& it.?image.orValue(\"\").matches(\"@sha256:[0-9a-f]{64}$\"))"))
       << "what the rule that is left out would imply is asked by itself";
 }
 

@@ -119,7 +119,7 @@ TEST_F(GateReconcilerTest, OnlyWhatDiffersIsWritten) {
 
 TEST_F(GateReconcilerTest, AnExceptionLeavesThePoliciesAtItsEnd) {
   auto region = Region();
-  region.rules.network.emplace();
+  region.rules.network.emplace(api::RegionRules::Network());
   region.exceptions = {{"legacy", "RP-501", "acme", "", "why", clock.Now() + std::chrono::minutes(3)}};
   Put(region);
   Look();
@@ -156,7 +156,7 @@ TEST_F(GateReconcilerTest, EditsAreReplacedAndToldOf) {
 
 TEST_F(GateReconcilerTest, RulesThatAreNoLongerAskedForGo) {
   auto region = Region();
-  region.rules.network.emplace();
+  region.rules.network.emplace(api::RegionRules::Network());
   Put(region);
   EXPECT_THAT(Look(), Contains("create validatingadmissionpolicies france.services.rempart.dev"));
   region.rules.network.reset();
@@ -273,7 +273,7 @@ int PoliciesThatDeny(const FakeServer& server, std::string_view rule, std::strin
     const bool matches = (names(match["resourceRules"]) || match["resourceRules"].dump().contains("*/*")) &&
                          !names(match.value("excludeResourceRules", Json()));
     const bool denies = binding->second["spec"]["validationActions"][0] == "Deny";
-    count += matches && denies && policy["spec"]["validations"].dump().contains(rule) ? 1 : 0;
+    count += matches && denies && policy["spec"].dump().contains(rule) ? 1 : 0;
   }
   return count;
 }
@@ -293,7 +293,7 @@ TEST_F(GateReconcilerTest, MergedRulesDenyAfterEveryWriteAndEveryFailedOne) {
   server.after_change = [&] { EXPECT_THAT(counts(), Not(Contains(0))) << server.calls.back(); };
   const std::vector<std::function<void()>> changes = {
       [&] { region.rules.enforcement = kEnforce; },
-      [&] { region.rules.network.emplace().egress.emplace(); },
+      [&] { region.rules.network.emplace(api::RegionRules::Network()).egress.emplace(); },
       [&] {
         region.pause = api::Pause{clock.Now(), clock.Now() + std::chrono::hours(1), "why"};
       },
@@ -378,7 +378,7 @@ TEST_F(GateReconcilerTest, NoWriteThatTimesOutHoldsBackPlacement) {
   api::SovereignRegion region = Region();
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
   region.rules.access.identity = {.issuers = {{"customers", "acme:"}}};
-  region.rules.network.emplace().egress.emplace();
+  region.rules.network.emplace(api::RegionRules::Network()).egress.emplace();
   caches.ServeMutation();
   Put(region);
   const auto writes = Look();
@@ -461,7 +461,7 @@ TEST_F(GateReconcilerTest, WithoutParametersThereIsNoGate) {
   // Old ones are parameters all the same.
   caches.nodes.Put(Next(Labelled(Node("n1"))));
   auto region = Region();
-  region.rules.network.emplace();
+  region.rules.network.emplace(api::RegionRules::Network());
   Put(region);
   server.refused.emplace(std::pair(api::GateKind::kParameters, std::string("france")), Error::Denied("no right"));
   EXPECT_THAT(Look(), Contains("create validatingadmissionpolicies france.services.rempart.dev"));

@@ -12,6 +12,11 @@ include(cmake/embed.cmake)
 include(cmake/standalone.cmake)
 include(cmake/targets.cmake)
 
+# Clang 19 copies in `Json x = {y}`, where GCC makes an array (CWG 2137). The tests must see what a release does.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22)
+  message(FATAL_ERROR "Rempart needs GCC 12 or newer, or Clang 22 or newer")
+endif()
+
 option(REMPART_TESTS "build the test programs" ON)
 option(REMPART_UNITY "compile the sources of a folder together: a first build is faster, one after a small change slower" ON)
 option(REMPART_FUZZ "build the fuzz targets (preset fuzz: clang's libFuzzer)" OFF)
@@ -24,7 +29,7 @@ if(CCACHE)
   # What one checkout compiled serves the others. ccache asks for the two sloppinesses where a header is precompiled; no source of
   # ours has __DATE__ or __TIME__.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=true
-                                  CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+                                  CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=true ${CCACHE})
 endif()
 find_program(MOLD mold)
 if(MOLD AND NOT REMPART_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
@@ -39,6 +44,8 @@ elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
   add_compile_options(-mbranch-protection=standard -Wno-psabi)  # its notes are about code from GCC 9 and older
 endif()
 add_compile_options($<$<CXX_COMPILER_ID:Clang>:-Werror=thread-safety>)  # see src/base/mutex.h
+# GCC still gives both warnings. Clang would warn of GCC 12's own std::stable_sort, and of private aliases in a unity build.
+add_compile_options($<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations> $<$<CXX_COMPILER_ID:Clang>:-Wno-shadow>)
 # GCC spends much time collecting garbage. hack/build allows 2 GiB for each compiler.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=800000>)
 # Position-independent, full RELRO, no executable stack: what distributions harden their services with.

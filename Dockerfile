@@ -9,10 +9,10 @@
 FROM docker.io/library/debian:bookworm-slim AS build
 ENV CCACHE_DIR=/ccache LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive
 WORKDIR /src
-# A layer of its own, from the list that hack/bootstrap uses, less what only checks and tests need.
+# A layer of its own, from the list that hack/bootstrap uses.
 COPY hack/packages hack/
 RUN apt-get update \
- && awk '$1 == "cpp" && $4 !~ /^(hack\/verify|tests|micro-benchmarks)/ {print $2}' hack/packages \
+ && awk '$1 == "cpp" || $1 == "fast" {print $2}' hack/packages \
     | xargs apt-get install -y --no-install-recommends ca-certificates \
  && rm -rf /var/lib/apt/lists/*
 COPY . .

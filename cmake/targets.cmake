@@ -1,11 +1,29 @@
 # Functions that declare the libraries and programs. Folders are given from the root of the checkout.
 
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # CMake would also name the header, by a path of the checkout that ccache does not make relative.
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
+endif()
+
 # Heavy headers, and templates that all sources use, are read and compiled once: src/precompiled. Each source still includes what
 # it needs: clang-tidy reads it without them.
 function(precompile target)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    target_precompile_headers(${target} ${ARGN})
-    target_compile_options(${target} PRIVATE -fpch-preprocess)  # for ccache
+  target_precompile_headers(${target} ${ARGN})
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)  # for ccache
+endfunction()
+
+# A target that precompiles `header` for others, with the options and the definitions of the libraries that follow.
+function(precompiled_header name header)
+  file(CONFIGURE OUTPUT ${name}.cc CONTENT "")
+  add_library(${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
+  target_link_libraries(${name} PRIVATE ${ARGN})
+  precompile(${name} PRIVATE "<${header}>")
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    # Clang's file has the paths of its checkout. So ccache must not share it, and hashes a constant in its place. It still hashes
+    # the headers, because Clang's preprocessor reads them again.
+    set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "")
+    file(CONFIGURE OUTPUT CMakeFiles/${name}.dir/cmake_pch.hxx.pch.sum CONTENT ${header})
   endif()
 endfunction()
 
@@ -27,19 +45,17 @@ function(rempart_library name dir)
   add_library(${name} STATIC ${sources})
   target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${ARGN})
-  if(name STREQUAL "rempart_cli_common")  # it has the fewest definitions, so its header suits the others
-    precompile(${name} PRIVATE "<src/precompiled/command_line.h>")
-  elseif(CLI11::CLI11 IN_LIST ARGN AND TARGET rempart_cli_common)
-    precompile(${name} REUSE_FROM rempart_cli_common)
+  if(CLI11::CLI11 IN_LIST ARGN)
+    precompile(${name} REUSE_FROM precompiled_command_line)
   else()
-    precompile(${name} REUSE_FROM rempart_precompiled)
+    precompile(${name} REUSE_FROM precompiled_sources)
   endif()
   compile_together(${name})
 endfunction()
 
 function(rempart_program name main library)
   add_executable(${name} ${CMAKE_SOURCE_DIR}/${main})
-  target_link_libraries(${name} PRIVATE ${library})
+  target_link_libraries(${name} PRIVATE ${library} optimised_templates)
   # mold takes every object that has a template in common out of a library, and with it shared libraries that nothing calls.
   target_link_options(${name} PRIVATE -fuse-ld=bfd)
 endfunction()

@@ -183,6 +183,7 @@ install_control_plane() {
   local groups=(control-plane)
   if [[ ${CLUSTER_PREBUILT:-} ]]; then
     groups=(kwok)
+    [[ $CLUSTER_PREBUILT != "$(tools_dir)/bin" ]] || groups+=(api-server)
     [[ -x $CLUSTER_PREBUILT/kube-controller-manager && -x $CLUSTER_PREBUILT/kube-scheduler ]] || groups+=(controllers)
   fi
   [[ ! ${CLUSTER_VERSION:-} ]] || groups+=(kubernetes)
@@ -245,7 +246,7 @@ libraries_dir() {
   say "$CACHE/libraries/${hash%% *}"
 }
 library_packages() {
-  awk '$1 == "cpp" && $2 ~ /^lib|-dev$/ && $2 !~ /clang/ {print $2}' "$ROOT/hack/packages"
+  awk '($1 == "cpp" || $1 == "unit") && $2 ~ /^lib|-dev$/ {print $2}' "$ROOT/hack/packages"
   printf '%s\n' libc6-dev libstdc++-12-dev libsofthsm2 tzdata ca-certificates base-files
 }
 # static_dir ARCH: the static libraries that Debian lacks. sysroot_dir: Debian's libraries for arm64.

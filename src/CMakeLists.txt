@@ -1,10 +1,20 @@
 # The general library. It knows nothing of sovereignty.
 
-# Its definitions are few: a precompiled header serves whoever has these and more.
+# Their definitions are few: a precompiled header serves whoever has these and more.
+precompiled_header(precompiled_sources src/precompiled/sources.h fmt::fmt Threads::Threads nlohmann_json::nlohmann_json)
+precompiled_header(precompiled_command_line src/precompiled/command_line.h fmt::fmt Threads::Threads nlohmann_json::nlohmann_json CLI11::CLI11)
+
 add_library(rempart_precompiled OBJECT precompiled/json_templates.cc)
 target_include_directories(rempart_precompiled PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(rempart_precompiled PUBLIC fmt::fmt Threads::Threads nlohmann_json::nlohmann_json)
-precompile(rempart_precompiled PRIVATE "<src/precompiled/sources.h>")
+target_link_libraries(rempart_precompiled PUBLIC nlohmann_json::nlohmann_json)
+
+add_library(optimised_templates INTERFACE)  # every program links it
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_BUILD_TYPE STREQUAL "Debug")
+  add_library(optimised_strings OBJECT precompiled/optimised_strings.cc)
+  set_property(TARGET optimised_strings rempart_precompiled APPEND PROPERTY COMPILE_OPTIONS -O1)
+  target_link_options(optimised_templates INTERFACE $<TARGET_OBJECTS:optimised_strings>)  # options come before the objects
+  add_dependencies(optimised_templates optimised_strings)
+endif()
 
 rempart_library(rempart_base src/base fmt::fmt Threads::Threads nlohmann_json::nlohmann_json)
 target_sources(rempart_base PRIVATE $<TARGET_OBJECTS:rempart_precompiled>)
@@ -24,6 +34,10 @@ rempart_library(rempart_oci_curl src/oci/curl rempart_oci ${CURL})
 rempart_library(rempart_oci_layout src/oci/layout rempart_oci ${ARCHIVE})
 rempart_library(rempart_rest src/rest rempart_http)
 set_target_properties(rempart_rest PROPERTIES UNITY_BUILD OFF)
+# cpprestsdk's json.h has a unique_ptr of an incomplete type, which Clang rejects where unique_ptr is constexpr.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set_source_files_properties(rest/caller.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_DEFINITIONS _GLIBCXX23_CONSTEXPR=)
+endif()
 target_link_libraries(rempart_rest PRIVATE ${CPPREST} OpenSSL::SSL)
 rempart_library(rempart_manifest src/manifest rempart_base simdjson::simdjson PkgConfig::YAML PkgConfig::YAML_CPP)
 rempart_library(rempart_kube src/kube rempart_crypto rempart_http rempart_manifest simdjson::simdjson)

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <deque>
 #include <expected>
 #include <filesystem>
 #include <functional>
@@ -18,6 +19,7 @@
 #include <ranges>
 #include <set>
 #include <shared_mutex>
+#include <span>
 #include <sstream>
 #include <stop_token>
 #include <string>
@@ -34,3 +36,7 @@
 #include <nlohmann/json.hpp>
 
 #include "src/precompiled/json_templates.h"
+
+#ifdef __clang__
+#include "src/precompiled/common_templates.h"
+#endif

@@ -30,7 +30,7 @@ def neighbour() -> list[Object]:
 @pytest.fixture
 def rules(objects: list[Object], work: Path) -> Path:
     if not shutil.which("promtool"):
-        pytest.skip("there is no promtool; run hack/bootstrap control-plane")
+        pytest.skip("there is no promtool; run hack/bootstrap prometheus")
     (work / "rules.json").write_text(json.dumps(rule_file(objects)))
     return work / "rules.json"
 

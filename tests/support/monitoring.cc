@@ -59,7 +59,7 @@ Monitoring::Monitoring() : own_(MakeSelfSigned()), folder_(LogPath(UniqueName("m
     address_ = "https://" + found[1].str();
     return true;
   });
-  if (!serves) throw std::runtime_error("no Prometheus (hack/bootstrap brings it): " + prometheus_->Output());
+  if (!serves) throw std::runtime_error("no Prometheus (hack/bootstrap prometheus): " + prometheus_->Output());
 }
 
 Monitoring::~Monitoring() {

@@ -22,7 +22,6 @@ struct Checkpoint {
   WallTime time{};            // when it was signed, to the microsecond
   std::vector<int> replicas;  // all of the region, if there are several: each has a ledger
   std::string history{};      // see Ledger::SetHistoryHead; "" if it is not known
-  bool operator==(const Checkpoint&) const = default;
 };
 
 // The payload of the envelope.

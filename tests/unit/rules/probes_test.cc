@@ -86,7 +86,7 @@ std::vector<World> Worlds() {
        {"n"},
        digest,
        {"access", "RP-608", "RP-609"}},
-      {"DigestAlone", With([](Region& r) { r.rules.images.emplace(); }, minimal)},
+      {"DigestAlone", With([](Region& r) { r.rules.images.emplace(api::RegionRules::Images()); }, minimal)},
       {"ReleaseAlone", With(
                            [](Region& r) {
                              r.rules.images = {{}, false, true, {test::kDigest}};
@@ -122,8 +122,8 @@ std::vector<World> Worlds() {
            minimal),
        {"n"},
        {"RP-402 RP-411", "RP-406 RP-412", "RP-407 RP-414", "RP-411 RP-402", "RP-412 RP-406", "RP-414 RP-407"}},
-      {"StorageOfAnyClass", With([](Region& r) { r.rules.storage.emplace(); }, minimal)},
-      {"NetworkWithoutRanges", With([](Region& r) { r.rules.network.emplace(); }, minimal)},
+      {"StorageOfAnyClass", With([](Region& r) { r.rules.storage.emplace(api::RegionRules::Storage()); }, minimal)},
+      {"NetworkWithoutRanges", With([](Region& r) { r.rules.network.emplace(api::RegionRules::Network()); }, minimal)},
       {"ExternalNames", With(
                             [](Region& r) {
                               r.rules.network = {true, {}, {"192.0.2.0/24"}};
@@ -148,7 +148,7 @@ std::vector<World> Worlds() {
        {"n"},
        {},
        {"RP-505", "RP-506"}},
-      {"Keys", With([](Region& r) { r.rules.keys.emplace(); }, minimal)},
+      {"Keys", With([](Region& r) { r.rules.keys.emplace(api::RegionRules::Keys()); }, minimal)},
       {"KeysLeftAlone", With(
                             [](Region& r) {
                               r.rules.keys = {false, {}};

@@ -23,7 +23,7 @@ struct LoadedAdmissionTest : ::testing::Test {
     api::SovereignRegion region;
     region.meta.key.name = "france";
     region.rules.enforcement = mode;
-    region.rules.images.emplace().require_release = true;
+    region.rules.images.emplace(api::RegionRules::Images()).require_release = true;
     caches.regions.Put(region);
   }
   LoadedAdmission View() const { return {caches, "france", loaded}; }

@@ -128,9 +128,9 @@ class CheckWithParameters : public CheckCommandRun {
       ClusterView view;
       api::SovereignRegion& france = view.regions.emplace_back();
       france.meta.key.name = "france";
-      france.rules.images.emplace();
+      france.rules.images.emplace(api::RegionRules::Images());
       france.rules.images->require_release = true;
-      france.rules.network.emplace();
+      france.rules.network.emplace(api::RegionRules::Network());
       france.rules.network->egress.emplace();
       view.namespaces = std::vector<api::Namespace>(2);
       view.namespaces->front().meta.key.name = "acme";
@@ -279,7 +279,7 @@ TEST_F(CheckCommandRun, KnowsThePlacesOfTheClustersProfiles) {
     auto region = Region("france");
     region.country = "FR";
     region.profile = "cloud";
-    region.rules.storage.emplace();
+    region.rules.storage.emplace(api::RegionRules::Storage());
     api::HostingProfile profile;
     profile.meta.key.name = "cloud";
     profile.locations = {{.region = "eu-west", .zones = {"eu-west-a"}, .country = "FR"}};

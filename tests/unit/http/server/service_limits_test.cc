@@ -127,7 +127,6 @@ TEST_F(ServiceTest, OutlivesConnectionsThatCloseWithoutAWord) {
 }
 
 TEST_F(ServiceTest, CutsClientsThatDoNotReadTheAnswer) {
-  std::latch answered(1);
   const int port = Start(
       [&](const ServiceRequest& request, std::stop_token) -> ServiceReply {
         ServiceReply reply{.body = "small"};

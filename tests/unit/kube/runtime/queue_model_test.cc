@@ -173,7 +173,7 @@ TEST(QueueThreadsTest, NothingAddedIsLostAndNoKeyIsOnTwoWorkers) {
               {.base_delay = std::chrono::microseconds(50), .retries_per_second = 1e6, .retry_burst = 1e6});
   constexpr int kKeys = 7, kAdders = 3, kRounds = 3000;
   std::array<std::atomic<int>, kKeys> wanted{}, seen{}, workers_on{};
-  std::atomic<int> collisions{0}, delayed_left{0};
+  std::atomic<int> collisions{0};
   std::stop_source stop;
   {
     std::vector<std::jthread> workers;

@@ -17,7 +17,7 @@ using ::testing::Not;
 RulesOfWhom France() {
   api::SovereignRegion region;
   region.meta.key.name = "france";
-  region.rules.images.emplace();
+  region.rules.images.emplace(api::RegionRules::Images());
   region.rules.images->registries = {"registry.sas.example"};
   return {{region}, {}};
 }

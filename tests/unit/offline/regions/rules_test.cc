@@ -15,8 +15,8 @@ using ::testing::Not;
 TEST(JudgeBy, ManifestsByTheRegionsRules) {
   api::SovereignRegion region;
   region.meta.key.name = "france";
-  region.rules.images.emplace();
-  region.rules.network.emplace();
+  region.rules.images.emplace(api::RegionRules::Images());
+  region.rules.network.emplace(api::RegionRules::Network());
   const auto judge = JudgeBy(region, {});
   ASSERT_TRUE(judge);
   const auto found = [&](const char* text) {
@@ -71,9 +71,9 @@ TEST(JudgeBy, WhereTheServerAddsTheSelector) {
 TEST(JudgeBy, WhatTheOperatorAloneMayWrite) {
   api::SovereignRegion region;
   region.meta.key.name = "france";
-  region.rules.network.emplace();
+  region.rules.network.emplace(api::RegionRules::Network());
   region.rules.network->egress.emplace();
-  region.rules.storage.emplace();
+  region.rules.storage.emplace(api::RegionRules::Storage());
   region.rules.storage->classes = {"local-fr"};
   region.rules.access.admins = {"user:admin"};
   region.rules.exempt_namespaces = {"free"};
@@ -119,9 +119,9 @@ TEST(JudgeBy, WhatTheOperatorAloneMayWrite) {
 TEST(JudgeBy, WhatTheClusterFillsIn) {
   api::SovereignRegion region;
   region.meta.key.name = "france";
-  region.rules.storage.emplace();
+  region.rules.storage.emplace(api::RegionRules::Storage());
   region.rules.storage->classes = {"local-fr"};
-  region.rules.network.emplace();
+  region.rules.network.emplace(api::RegionRules::Network());
   region.rules.network->ingress_classes = std::vector<std::string>{"nginx-fr"};
   const auto violations = [&](const DefaultClasses& defaults, const char* object) {
     return (*JudgeBy(region, {.defaults = defaults}))(Json::parse(object))->size();
@@ -187,7 +187,7 @@ TEST(RuleTexts, OfTheRegionThatIsJudgedBy) {
   api::SovereignRegion france;
   france.meta.key.name = "france";
   france.rules.language = api::RegionRules::Language::kFrench;
-  france.rules.images.emplace();
+  france.rules.images.emplace(api::RegionRules::Images());
   france.rules.images->registries = {"registry.sas.example"};
   const auto text_of = [](const std::vector<RuleText>& texts, const char* id) {
     const auto found = std::ranges::find(texts, id, &RuleText::id);

@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 
 inline api::SovereignRegion Region() {
   auto region = perimeter::test::Region();
-  region.rules.images.emplace();
+  region.rules.images.emplace(api::RegionRules::Images());
   region.rules.images->registries = {"registry.example"};
   region.rules.images->require_digest = false;
   region.rules.pod_security = api::RegionRules::PodSecurity::kUnmanaged;

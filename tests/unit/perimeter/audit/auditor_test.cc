@@ -154,7 +154,7 @@ TEST_F(AuditorTest, APageThatIsTooLargeIsAskedForInParts) {
 
 TEST_F(AuditorTest, WhatCannotBeReadHidesNothingElse) {
   auto region = Region();
-  region.rules.network.emplace();
+  region.rules.network.emplace(api::RegionRules::Network());
   region.rules.network->ingress_classes = {"nginx"};
   caches.regions.Put(Next(region));
   server.denied = true;
@@ -207,7 +207,7 @@ TEST_F(AuditorTest, WhatIsNoUtf8OrLargeHidesNothing) {
 
 TEST_F(AuditorTest, CountsStorageClassesAndVolumesOfTheCluster) {
   auto region = WithStorage();
-  region.rules.keys.emplace();
+  region.rules.keys.emplace(api::RegionRules::Keys());
   caches.regions.Put(Next(region));
   server.classes = {{{"metadata", {{"name", "local-fr"}}},
                      {"provisioner", "ebs.csi.aws.com"},
@@ -291,7 +291,7 @@ TEST_F(AuditorTest, JudgesTheTemplatesOfWhatDoesNotRunNow) {
 // A cluster's definitions may be years old. What they show is the same, and is read once.
 TEST_F(AuditorTest, ReadsOlderVersionsWhereTheUsualOneIsNotServed) {
   auto region = Region();
-  region.rules.network.emplace();
+  region.rules.network.emplace(api::RegionRules::Network());
   region.rules.network->gateway_classes.emplace();
   caches.regions.Put(Next(region));
   server.holders["/apis/gateway.networking.k8s.io/v1/gateways"] = {};
@@ -307,7 +307,7 @@ TEST_F(AuditorTest, ReadsWhatTakesDataOutOfTheRegion) {
   auto region = Region();
   region.rules.storage = api::RegionRules::Storage{{"local-fr"}};
   region.rules.storage->snapshot_classes.emplace();
-  region.rules.keys.emplace();
+  region.rules.keys.emplace(api::RegionRules::Keys());
   caches.regions.Put(Next(region));
   EXPECT_TRUE(Look());
   EXPECT_THAT(server.calls, Contains("GET /apis/external-secrets.io/v1alpha1/pushsecrets"));

@@ -25,10 +25,10 @@ api::SovereignRegion Region() {
   api::SovereignRegion region;
   region.meta.key.name = "france";
   region.meta.uid = "uid-of-france";
-  region.rules.images.emplace();
+  region.rules.images.emplace(api::RegionRules::Images());
   region.rules.images->registries = {"registry.example"};
   region.rules.images->require_digest = false;
-  region.rules.network.emplace();
+  region.rules.network.emplace(api::RegionRules::Network());
   region.rules.network->ranges = {"10.0.0.0/8"};
   region.rules.pod_security = api::RegionRules::PodSecurity::kUnmanaged;
   return region;

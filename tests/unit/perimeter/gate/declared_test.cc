@@ -16,11 +16,11 @@ TEST(FullyDeclared, NamesEachFieldThatSaysNothing) {
       "the spec leaves unrestricted: images.registries, storage.classes, network, network.egress (no default-deny "
       "policy), keys, access.admins (RBAC decides), access.exec (RBAC decides), access.nodeIdentity (RBAC decides)");
   auto& rules = region.rules;
-  rules.images.emplace();
-  rules.storage.emplace();
+  rules.images.emplace(api::RegionRules::Images());
+  rules.storage.emplace(api::RegionRules::Storage());
   rules.storage->classes = {"local-fr"};
-  rules.network.emplace();
-  rules.keys.emplace();
+  rules.network.emplace(api::RegionRules::Network());
+  rules.keys.emplace(api::RegionRules::Keys());
   rules.keys->deny_external_stores = false;
   rules.access = {{"group:admins"}, {"group:exec"}, {"user:cloud"}};
   EXPECT_EQ(
@@ -55,8 +55,8 @@ TEST(FullyDeclared, NamesAllThereIsWithinAMessage) {
   api::SovereignRegion region;
   region.rules.pod_security = api::RegionRules::PodSecurity::kUnmanaged;
   region.rules.language = api::Language::kFrench;
-  region.rules.storage.emplace().classes = {"local-fr"};
-  region.rules.network.emplace();
+  region.rules.storage.emplace(api::RegionRules::Storage()).classes = {"local-fr"};
+  region.rules.network.emplace(api::RegionRules::Network());
   EXPECT_LT(FullyDeclared(region).message.size(), 600u);
 }
 

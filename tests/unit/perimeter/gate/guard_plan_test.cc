@@ -36,7 +36,7 @@ api::SovereignRegion In(Enforcement mode) {
 }
 api::SovereignRegion Declaring(Enforcement mode = Enforcement::kEnforce) {
   auto region = In(mode);
-  region.rules.network.emplace().egress =
+  region.rules.network.emplace(api::RegionRules::Network()).egress =
       std::vector<api::RegionRules::Egress>{{"10.0.0.0/8", {}}, {"192.0.2.0/24", {{"TCP", 443, 0}, {"UDP", 1, 9}}}};
   return region;
 }

@@ -92,7 +92,8 @@ struct GuardReconcilerTest : ::testing::Test {
   GuardReconcilerTest() {
     auto region = test::Region();
     region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
-    region.rules.network.emplace().egress = std::vector<api::RegionRules::Egress>{{"10.0.0.0/8", {}}};
+    region.rules.network.emplace(api::RegionRules::Network()).egress =
+        std::vector<api::RegionRules::Egress>{{"10.0.0.0/8", {}}};
     caches.regions.Put(Next(region));
   }
   std::vector<std::string> Look() {

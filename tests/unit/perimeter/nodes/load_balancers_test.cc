@@ -22,7 +22,7 @@ using test::Ptrs;
 api::SovereignRegion Balancing() {
   api::SovereignRegion region = test::Region();
   region.rules.enforcement = api::RegionRules::Enforcement::kEnforce;
-  region.rules.network.emplace().load_balancer_classes = {"metal.example/fr"};
+  region.rules.network.emplace(api::RegionRules::Network()).load_balancer_classes = {"metal.example/fr"};
   return region;
 }
 

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154  # state, and the functions of the story, are those of hack/demo
 # A chapter of hack/demo: a supplier's updates arrive in stages.
 
-shop_pid='' prometheus_pid=''
+shop_pid='' prometheus_pid='' with_prometheus=$(command -v prometheus || true)
 
 # The region's monitoring: the real Prometheus, which scrapes the shop's error counter each second.
 start_monitoring() {
@@ -11,6 +11,7 @@ start_monitoring() {
   "$ROOT/hack/demo.d/shop.py" "$state/shop" >"$state/shop/port" 2>"$state/shop.log" &
   shop_pid=$!
   soon test -s "$state/shop/port" || return
+  [[ $with_prometheus ]] || return 0
   shop=127.0.0.1:$(<"$state/shop/port")
   printf 'global: {scrape_interval: 1s}\nscrape_configs: [{job_name: shop, static_configs: [{targets: ["%s"]}]}]\n' "$shop" >"$state/prometheus.yml"
   prometheus --config.file="$state/prometheus.yml" --storage.tsdb.path="$state/prometheus" --web.listen-address=127.0.0.1:0 \
@@ -27,8 +28,18 @@ runs() { # NAME DIGEST
 
 tell '' 'Another airlock has no quarantine: a pipeline copies its images and declares its Releases. They roll out in waves:'
 check 'its images are in a registry of the region' start_registry
-check 'the region has its own monitoring' start_monitoring
+check "the region has its own ${with_prometheus:+monitoring and }on-call service" start_monitoring
 kubectl patch sovereignregion france --type=merge -p '{"spec":{"images":{"registries":["registry.example","'"$host"'"]}}}' >/dev/null
+metric_gate() {
+  [[ $with_prometheus ]] || return 0
+  cat <<Y
+    gates:
+    - name: errors
+      prometheus: {address: "http://$(monitoring)", query: "sum(rate(http_errors_total[5s]))", below: 1}
+      every: 1s
+      failures: 2
+Y
+}
 declare_waves() { # SOAK FAIL_AFTER: of the canary
   declare_airlock <<Y
   waves:
@@ -36,11 +47,7 @@ declare_waves() { # SOAK FAIL_AFTER: of the canary
     selector: {matchLabels: {wave: canary}}
     soak: $1
     failAfter: $2
-    gates:
-    - name: errors
-      prometheus: {address: "http://$(monitoring)", query: "sum(rate(http_errors_total[5s]))", below: 1}
-      every: 1s
-      failures: 2
+$(metric_gate)
   - {name: production, selector: {}, maxUnavailable: 2}
   notify:
   - {name: on-call, address: "http://127.0.0.1:$(<"$state/shop/port")/hook", events: [WaveBroken]}
@@ -86,9 +93,18 @@ sign_image "$wrong"
 release 1.3.0 "$wrong"
 for who in security-office operations; do approve 1.3.0 "$who" >/dev/null 2>&1; done
 check 'the next one reaches the canary, and its pods are well' runs shop-canary "$wrong"
-say 50 >"$state/shop/errors"
-tell 'but it gives 50 errors a second, as Prometheus sees:'
-check 'its gate takes it back' state_of 1.3.0 WentBack
+if [[ $with_prometheus ]]; then
+  say 50 >"$state/shop/errors"
+  tell 'but it gives 50 errors a second, as Prometheus sees:'
+  check 'its gate takes it back' state_of 1.3.0 WentBack
+else
+  say 'skip  a rollback by a metric: there is no Prometheus (hack/bootstrap prometheus). Its pod crashes instead'
+  wave_is 1.3.0 canary Soaking >/dev/null
+  crash acme 1.3.0 >/dev/null
+  declare_waves 1h 5s
+  check 'it rolls back' state_of 1.3.0 WentBack
+  declare_waves 1h 10m
+fi
 tell "$(kubectl get releases.rempart.dev web-1.3.0 -o 'jsonpath={.status.message}')"
 check 'the canary runs the release before, again' runs shop-canary "$first"
 was_notified() { grep -q 'web-1.3.0 failed in region france' "$state/shop/notifications"; }
@@ -134,4 +150,4 @@ grep -A2 'New permissions' <<<"$refusal" | sed 's/^/   /'
 for wave in canary production; do helm uninstall shop -n "shop-$wave" >/dev/null; done
 require_release false
 kubectl rempart release list | sed 's/^/   /'
-kill "$registry_pid" "$shop_pid" "$prometheus_pid" 2>/dev/null || true
+kill "$registry_pid" "$shop_pid" ${prometheus_pid:+"$prometheus_pid"} 2>/dev/null || true

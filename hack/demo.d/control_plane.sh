@@ -18,7 +18,7 @@ envtest_is_usable() {
   return 1
 }
 
-# choose_control_plane: exports CLUSTER_PREBUILT for hack/cluster, unless a control plane is compiled already or must be
+# choose_control_plane: exports CLUSTER_PREBUILT for hack/cluster, unless the tests' control plane is compiled already
 choose_control_plane() {
   [[ ! ${CLUSTER_PREBUILT:-} && ! -x $(tools_dir)/bin/helm ]] || return 0 # helm is compiled last
   if "$ROOT/hack/bootstrap" --quiet prebuilt && [[ -x $(prebuilt_dir)/bin/kube-apiserver ]]; then
@@ -26,7 +26,8 @@ choose_control_plane() {
   elif [[ ${KUBEBUILDER_ASSETS:-} ]] && envtest_is_usable "$KUBEBUILDER_ASSETS"; then
     CLUSTER_PREBUILT=$KUBEBUILDER_ASSETS
   else
-    say 'Compiling Kubernetes, which takes about ten minutes. With micromamba or KUBEBUILDER_ASSETS, the demo uses a prebuilt one.'
+    CLUSTER_PREBUILT=$(tools_dir)/bin # without Helm
+    [[ -x $CLUSTER_PREBUILT/kube-scheduler ]] || say 'Compiling Kubernetes. With micromamba or KUBEBUILDER_ASSETS, the demo uses a prebuilt one.'
   fi
   export CLUSTER_PREBUILT
 }

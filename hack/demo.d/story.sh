@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154,SC2034,SC2016  # state, the pids and the functions are those of hack/demo; show expands its command
 # What hack/demo shows: the three promises, as the commands that a user types and their real output.
 
-source "$ROOT/hack/demo.d/control_plane.sh"
+source "$ROOT/hack/demo.d/set_up.sh"
 source "$ROOT/hack/demo.d/key_service.sh"
 source "$ROOT/hack/lib.d/supplier.sh"
 
@@ -18,14 +18,11 @@ show() {
 }
 edit_region() { kubectl patch sovereignregion france --type=merge -p "$1"; }
 
-"$ROOT/hack/bootstrap" --quiet cpp
-choose_control_plane
-install_control_plane & # its downloads leave the cores to the compiler
-build rempart-operator
-wait $!
+set_up
 start_cluster
 must install_crds
 start_operator
+build_other_programs
 cd "$state" || exit
 
 heading '1. Data residency: pods run only on nodes in France'
@@ -51,7 +48,7 @@ show fr-par 'kubectl get pods -n acme -o custom-columns=POD:.metadata.name,NODE:
 show 'denied request: RP-101' "kubectl run spy -n acme --image=nginx --overrides='{\"spec\": {\"nodeName\": \"de-fra-1-a\"}}'"
 
 heading '2. Local keys: only pods in the region can use them'
-build kubectl-rempart rempart-keys
+await_programs
 start_keys
 must soon is_serving
 show created 'kubectl apply -f key-payments.yaml'

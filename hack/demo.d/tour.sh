@@ -3,6 +3,7 @@
 
 heading '1. Ground'
 "$ROOT/hack/bootstrap" cpp control-plane registry
+[[ ${REMPART_BUILT:-} ]] || "$ROOT/hack/bootstrap" --quiet prometheus # hack/test decides that by itself
 build rempart-operator kubectl-rempart rempart-keys rempart-airlock
 start_cluster
 tell "control plane $(kubectl version -o json | jq -r .serverVersion.gitVersion) with the nodes:"

@@ -53,7 +53,7 @@ def test_an_older_folder_with_its_own_controllers_is_taken(work: Path) -> None:
 ])
 def test_otherwise_it_compiles_and_says_why(work: Path, minor: int | None, names: tuple[str, ...], reason: str) -> None:
     folder, said = choose(work, minor=minor, names=names)
-    assert not folder
+    assert "/rempart/tools/" in folder
     assert reason in said
 
 

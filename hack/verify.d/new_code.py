@@ -14,8 +14,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 BASE = "c21a263e05468f333b4710b97ff4489e33cd1aa6"
-# `hack/verify --fast` runs clang-tidy only over what is new or changed since this later commit.
-FAST_TIDY_BASE = "a29564e546b75de016dd9019a6c20ec68cb4e8f6"
+# CI is given no base, and on main there is no merge base. So it checks a working day's commits, and never fewer than ten.
+RECENT_SECONDS, RECENT_COMMITS = 8 * 3600, 10
 PLACE = re.compile(r"^\s*(#\s*include\b.*|(using )?namespace\b.*)$", re.MULTILINE)
 COMMENT = re.compile(r"(^|\s)//.*$", re.MULTILINE)
 # A character or comment, which may hold a quote; or adjacent string literals.
@@ -31,6 +31,14 @@ def git(*arguments: str, may_fail: bool = False) -> str:
 
 def has_base(base: str) -> bool:
     return git("cat-file", "-t", base, may_fail=True) != ""
+
+
+def recent_base() -> str:
+    """The commit before the recent ones. It goes by the date of HEAD and not by the clock, so that a later run checks the same."""
+    commits = [line.split() for line in git("log", "--first-parent", "--format=%H %ct").splitlines()]
+    newest = int(commits[0][1])
+    older = (commit for commit, date in commits[RECENT_COMMITS:] if newest - int(date) > RECENT_SECONDS)
+    return next(older, BASE)
 
 
 def essence(path: str, text: str) -> str:

@@ -6,7 +6,7 @@ that passed is not looked at again until it, a header of ours that it includes, 
 command changes: stamps named after a hash of all these are kept in the cache folder, for every checkout.
 
 Usage: tidy.py [--new] [--since=COMMIT] CLANG_TIDY BUILD_DIR STAMPS       exit status 1 when a check failed
-  --new    only what is new or changed since FAST_TIDY_BASE of new_code.py
+  --new    only what the recent commits, and uncommitted changes, have added or changed: see new_code.py
   --since  only what is new or changed since that commit
 """
 import hashlib
@@ -21,12 +21,13 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
-from new_code import BASE, FAST_TIDY_BASE, ROOT, all_files, has_base, new_code, since_argument
+import complexity
+from new_code import BASE, ROOT, all_files, has_base, new_code, recent_base, since_argument
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
 PRECOMPILED = re.compile(
-    r" -fpch-preprocess| -Winvalid-pch| -Wno-subobject-linkage| --param=\S+| -Wno-maybe-uninitialized"
-    r"| -fmacro-prefix-map=\S+| -include \S+/cmake_pch\.hxx"
+    r" -fpch-\S+| -Winvalid-pch| -Wno-subobject-linkage| --param=\S+| -fmacro-prefix-map=\S+"
+    r"| -include \S+/cmake_pch\.hxx| -Xclang -include(-pch)? -Xclang \S+"
 )
 MONTH = 30 * 86400
 
@@ -68,8 +69,8 @@ def apart(unit: dict[str, str]) -> list[dict[str, str]]:
 
 
 def without_precompiled(build: Path) -> Path:
-    """A folder with the compiler's commands for each source alone, without precompiled headers: clang cannot read GCC's, and a
-    source that lacks an #include is to be found."""
+    """A folder with the compiler's commands for each source alone, without precompiled headers: clang-tidy cannot read another
+    compiler's, and a source that lacks an #include is to be found."""
     units = [one for unit in json.loads((build / "compile_commands.json").read_text()) for one in apart(unit)]
     plain = build / "without-precompiled"
     plain.mkdir(exist_ok=True)
@@ -93,6 +94,7 @@ class Tidy:
     build: Path
     stamps: Path
     new: set[str]  # files in which findings count, beside all of src/ and operator/
+    limits: complexity.Limits
     compiled: dict[str, str] = field(default_factory=dict)
     version: bytes = b""
 
@@ -109,7 +111,7 @@ class Tidy:
         configurations = [f"{folder}/.clang-tidy" for folder in Path(name).parents]
         parts = [self.version, self.compiled.get(name, "").encode(), *map(read, configurations)]
         for one in sorted(with_headers(name)):
-            parts += [read(one), b"counts" if self.counts(one) else b""]
+            parts += [read(one), b"counts" if self.counts(one) else b"", self.limits.describe(one).encode()]
         total = hashlib.sha256()
         for part in parts:
             total.update(hashlib.sha256(part).digest())
@@ -120,15 +122,14 @@ class Tidy:
         headers = "|".join(re.escape(one) for one in sorted(with_headers(name) - {name}) if self.counts(one))
         command = [self.program, "--quiet", "-p", str(self.build), f"--header-filter=^{re.escape(str(ROOT))}/({headers})$", name]
         run = subprocess.run(command, capture_output=True, text=True, cwd=ROOT)
-        if run.returncode == 0:
+        found, others = complexity.split_findings(run.stdout)
+        findings = self.limits.exceeded(found)
+        if run.returncode:
+            # Its stderr counts suppressed warnings of system headers; it matters only when clang-tidy itself broke.
+            findings.append(others.strip() or run.stderr.strip() or f"{self.program} ended with exit status {run.returncode}")
+        if not findings:
             self.stamp(name).touch()
-            return ""
-        # Its stderr counts suppressed warnings of system headers; it matters only when clang-tidy itself broke.
-        return run.stdout.strip() or run.stderr.strip() or f"{self.program} ended with exit status {run.returncode}"
-
-
-# cpprestsdk's json.h holds a unique_ptr of a type that it declares alone, which clang refuses in C++23; GCC takes it.
-UNREADABLE = "src/rest/caller.cc"
+        return "\n".join(findings)
 
 
 def files_to_check(new: set[str], only_new: bool) -> list[str]:
@@ -136,7 +137,7 @@ def files_to_check(new: set[str], only_new: bool) -> list[str]:
     if not only_new:
         sources |= all_files("src/*.cc", "operator/*.cc")
     seen = set[str]().union(*map(with_headers, sources))
-    return sorted((sources | (new - seen)) - {UNREADABLE})
+    return sorted(sources | (new - seen))
 
 
 def forget_old(stamps: Path) -> None:
@@ -147,11 +148,11 @@ def forget_old(stamps: Path) -> None:
 
 
 def main() -> int:
-    base = since_argument(FAST_TIDY_BASE if "--new" in sys.argv else BASE)
+    base = since_argument(recent_base() if "--new" in sys.argv else BASE)
     only_new = base != BASE
     program, build, stamps = sys.argv[-3:]
     Path(stamps).mkdir(parents=True, exist_ok=True)
-    tidy = Tidy(program, without_precompiled(Path(build).resolve()), Path(stamps), new_code("*.cc", "*.h"))
+    tidy = Tidy(program, without_precompiled(Path(build).resolve()), Path(stamps), new_code("*.cc", "*.h"), complexity.Limits.read())
     if not has_base(base):
         print(f"this clone does not have {base[:12]}, since which code is to be clean: every file is looked at")
     # Which findings count does not depend on --new, so both kinds of run share their stamps.

@@ -6,13 +6,14 @@ import json
 import os
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 from lib.api import Api, Object, load
 from lib.chart import NAMESPACE
 from lib.net import create_certificate
 from lib.paths import CACHE, CHART, CRDS, ROOT, temp_dir
 from lib.process import Env, Process, Result, run
+from lib.shared_control_planes import SharedControlPlane, is_in_first_network
 
 
 class ClusterClient:
@@ -76,26 +77,46 @@ class ClusterClient:
 
 
 class Cluster(ClusterClient):
-    """A control plane with simulated nodes. It starts at once, and `with` takes it down.
+    """A control plane with simulated nodes, on which nothing is installed. It starts at once, and `with` gives it up.
 
     The options are those of hack/cluster. `nodes` is a file of Nodes, True for the default ones, or False for none.
+    A control plane with no options but `nodes` and `without` is reset, and serves the next Cluster of this process.
     """
 
     _numbers = itertools.count(1)
+    _idle: ClassVar[dict[tuple[str, ...], SharedControlPlane]] = {}  # by the components that it lacks
 
     def __init__(self, name: str = "test", *, nodes: Path | bool = True, without: Sequence[str] = (), audit_policy: Path | None = None,
                  encryption: Path | None = None, static_policies: Path | None = None, env: Env | None = None) -> None:
-        self.name = f"{name}-{os.getpid()}-{next(self._numbers)}"
+        is_plain = not (audit_policy or encryption or static_policies or env) and is_in_first_network()
+        self._without = tuple(without)
+        self._shared = self._idle.pop(self._without, None) if is_plain else None
+        self.name = self._shared.name if self._shared else f"{name}-{os.getpid()}-{next(self._numbers)}"
         self.state = CACHE / "clusters" / self.name / "kwok/clusters" / self.name
         self.pki = self.state / "pki"
         self.audit_log = temp_dir("audit") / f"{self.name}.log"
-        flags = [*(() if nodes is True else ("--nodes", nodes or "-")), *(("--without", ",".join(without)) if without else ())]
-        settings = {"CLUSTER_AUDIT": audit_policy and self.audit_log.parent, "CLUSTER_AUDIT_POLICY": audit_policy,
-                    "CLUSTER_ENCRYPTION": encryption, "CLUSTER_STATIC_POLICIES": static_policies, **(env or {})}
-        atexit.register(self.down)
-        run(ROOT / "hack/cluster", "up", self.name, *flags, env=settings, timeout=3600)  # the first run compiles Kubernetes
+        if not self._shared:
+            self._start(nodes, {"CLUSTER_AUDIT": audit_policy and self.audit_log.parent, "CLUSTER_AUDIT_POLICY": audit_policy,
+                                "CLUSTER_ENCRYPTION": encryption, "CLUSTER_STATIC_POLICIES": static_policies, **(env or {})})
         self.first_port = int((CACHE / "clusters" / self.name / "ports").read_text())  # see hack/control-plane/kwokctl.yaml
         super().__init__(self.state / "kubeconfig.yaml")
+        if self._shared:
+            self._shared.await_no_policies(self.api)
+            self._add_nodes(nodes)
+        elif is_plain:
+            self._shared = SharedControlPlane(self.name, self.state, self.first_port)
+        if self._shared:
+            self._shared.processes_before = len(Process.started)
+
+    def _start(self, nodes: Path | bool, settings: Env) -> None:
+        flags = [*(() if nodes is True else ("--nodes", nodes or "-")), *(("--without", ",".join(self._without)) if self._without else ())]
+        atexit.register(self.down)
+        run(ROOT / "hack/cluster", "up", self.name, *flags, env=settings, timeout=3600)  # the first run compiles Kubernetes
+
+    def _add_nodes(self, nodes: Path | bool) -> None:
+        if nodes:
+            self.kubectl("apply", "-f", ROOT / "hack/control-plane/nodes.yaml" if nodes is True else nodes)
+            self.kubectl("wait", "--for=condition=Ready", "node", "--all", "--timeout=180s")
 
     def restart_api_server(self) -> None:
         run(ROOT / "hack/cluster", "restart", self.name)
@@ -127,4 +148,8 @@ class Cluster(ClusterClient):
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.down()
+        if self._shared and self._without not in self._idle and self._shared.can_be_reused():
+            self._shared.erase()
+            self._idle[self._without] = self._shared
+        else:
+            self.down()

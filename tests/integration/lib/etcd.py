@@ -1,50 +1,35 @@
 """Reads, writes, saves and restores a test cluster's etcd."""
 import base64
-import http.client
 import json
 import os
 import shutil
 import signal
-from contextlib import closing
 from pathlib import Path
 
-from lib.api import Object
+from lib import etcd_client
 from lib.cluster import Cluster
 from lib.paths import bootstrap, shell_path, temp_dir
 from lib.process import run
-from lib.wait import TIMEOUT, wait_until
-
-
-def _post(cluster: Cluster, path: str, body: Object) -> bytes:
-    with closing(http.client.HTTPConnection("127.0.0.1", cluster.first_port, timeout=TIMEOUT)) as connection:
-        connection.request("POST", f"/v3/{path}", json.dumps(body, default=lambda data: base64.b64encode(data).decode()))
-        response = connection.getresponse()
-        assert response.status == 200, response.read()
-        return response.read()
-
-
-def _call(cluster: Cluster, verb: str, body: Object) -> Object:
-    return json.loads(_post(cluster, f"kv/{verb}", body))
+from lib.wait import wait_until
 
 
 def read(cluster: Cluster, prefix: str) -> dict[str, bytes]:
-    pairs = _call(cluster, "range", {"key": prefix.encode(), "range_end": prefix.encode() + b"\xff"}).get("kvs", [])
-    return {base64.b64decode(pair["key"]).decode(): base64.b64decode(pair["value"]) for pair in pairs}
+    return etcd_client.read(cluster.first_port, prefix)
 
 
 def write(cluster: Cluster, values: dict[str, bytes]) -> None:
-    """Writes in one transaction. Objects keep their uids, as in a restore with a bumped revision."""
-    _call(cluster, "txn", {"success": [{"requestPut": {"key": key.encode(), "value": value}} for key, value in values.items()]})
+    """Objects keep their uids, as in a restore with a bumped revision."""
+    etcd_client.write(cluster.first_port, values)
 
 
 def _revision(cluster: Cluster) -> int:
-    return int(_call(cluster, "range", {"key": b"none"})["header"]["revision"])
+    return int(etcd_client.call(cluster.first_port, "range", {"key": b"none"})["header"]["revision"])
 
 
 def save(cluster: Cluster) -> Path:
     """Returns the file that `etcdctl snapshot save` would write. Its name is its revision."""
     file = temp_dir("etcd") / f"{_revision(cluster)}.db"
-    pieces = [json.loads(line)["result"] for line in _post(cluster, "maintenance/snapshot", {}).splitlines() if line]
+    pieces = [json.loads(line)["result"] for line in etcd_client.post(cluster.first_port, "maintenance/snapshot", {}).splitlines() if line]
     file.write_bytes(b"".join(base64.b64decode(one["blob"]) for one in pieces))
     return file
 

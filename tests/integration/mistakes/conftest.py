@@ -5,8 +5,10 @@ from contextlib import closing
 import pytest
 from live_region import LiveRegion
 
+from lib.shared_control_planes import FOLDER_SCOPE
 
-@pytest.fixture(scope="session")
+
+@pytest.fixture(scope=FOLDER_SCOPE)
 def installed() -> Iterator[LiveRegion]:
     with closing(LiveRegion()) as region:
         region.install()

@@ -5,8 +5,10 @@ from contextlib import ExitStack
 import pytest
 from tenant_site import Site
 
+from lib.shared_control_planes import FOLDER_SCOPE
 
-@pytest.fixture(scope="session")
+
+@pytest.fixture(scope=FOLDER_SCOPE)
 def shared_site() -> Iterator[Site]:
     with ExitStack() as stack:
         yield Site(stack)

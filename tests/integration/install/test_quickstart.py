@@ -6,7 +6,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from manifests import write_scaleway_nodes
-from quick_start import create_prerequisites, run_the_page, shell_blocks
+from quick_start import create_prerequisites, create_storage, install_beside_the_cluster, run_the_page, shell_blocks
 
 from lib.api import Api, Response, field, load
 from lib.chart import NAMESPACE
@@ -14,7 +14,7 @@ from lib.cluster import Cluster, ClusterClient
 from lib.helm import newest_helm, skip_rest_without_helm4
 from lib.key_service import KeyService
 from lib.pages import code_blocks, run_console_block, yaml_block
-from lib.paths import SAMPLES
+from lib.paths import ROOT, SAMPLES
 from lib.process import Process, Result
 from lib.supplier import Supplier
 from lib.wait import wait_until
@@ -36,7 +36,6 @@ def test_five_commands_enable_placement_keys_and_staged_updates(work: Path, clea
     added = cluster.run("sh", "-c", "git init -q && git add --dry-run .", cwd=work).stdout
     assert "alice.pub" in added and "alice.pem" not in added
     assert try_pod(supplier, "acme", nodeName="de-fra-1-a").denied("RP-101")
-    readme_example_works(cluster, work)
     keys_are_served_in_the_region(cluster, cleanup)
     approved_release_reaches_staging_first(supplier, work)
     tenant_runs_and_debugs_a_released_image(cluster, supplier.image("1.0.0"))
@@ -49,6 +48,20 @@ def test_five_commands_enable_placement_keys_and_staged_updates(work: Path, clea
     status_and_report_audit_without_the_operator(cluster, operator)
     enforce_asks_before_it_evicts(cluster)
     skip_rest_without_helm4()
+
+
+def test_readme_installs_into_an_empty_cluster_and_its_example_is_denied(work: Path, cleanup: ExitStack) -> None:
+    readme = (ROOT / "README.md").read_text()
+    assert "install.md#from-git" in readme and "docker build" not in readme
+    cluster = cleanup.enter_context(Cluster("readme", nodes=write_scaleway_nodes(work)))
+    (work / "charts").symlink_to(ROOT / "charts")
+    create_storage(cluster.api)
+    commands = "\n".join(re.findall(r"(?m)^    (\S.*)", readme.partition("## Install")[2].partition("## Example")[0]))
+    install_beside_the_cluster(cluster, commands, cluster.env | {"REGISTRY": "registry.example.org"}, work, cleanup)
+    (work / "spy.yaml").write_text(yaml_block("../README.md", "spy.yaml"))
+    run_console_block(cluster, "../README.md", "spy.yaml", work, status=1)
+    (shown,) = (block for block in code_blocks("../README.md", "console") if "rempart status" in block)
+    wait_for_status(cluster, 0, " ".join(" ".join(shown.splitlines()[1:-1]).split()))
 
 
 def unwrapped(result: Result) -> str:
@@ -70,13 +83,6 @@ def mode(api: Api) -> str:
 def try_pod(supplier: Supplier, namespace: str, **fields: object) -> Response:
     spec = pod_spec(supplier.image("1.0.0"), nodeSelector={"rempart.node-restriction.kubernetes.io/region": "france"}, **fields)
     return dry_run(supplier.cluster.api, pod("web", spec), namespace)
-
-
-def readme_example_works(cluster: Cluster, work: Path) -> None:
-    (work / "spy.yaml").write_text(yaml_block("../README.md", "spy.yaml"))
-    run_console_block(cluster, "../README.md", "spy.yaml", work, status=1)
-    (shown,) = (block for block in code_blocks("../README.md", "console") if "rempart status" in block)
-    wait_for_status(cluster, 0, " ".join(" ".join(shown.splitlines()[1:-1]).split()))
 
 
 def keys_are_served_in_the_region(cluster: Cluster, cleanup: ExitStack) -> None:

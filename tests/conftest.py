@@ -31,7 +31,7 @@ def pytest_configure() -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """In the default run, deselects most cases of tests/variations.txt."""
+    """In `hack/test full`, deselects most cases of tests/variations.txt."""
     def name(item: pytest.Item) -> str:
         return f"{item.path.stem}/{item.name}"
 

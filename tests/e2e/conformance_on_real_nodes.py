@@ -1,4 +1,4 @@
-"""Kubernetes' conformance tests beside Rempart. `hack/test conformance` runs this file; the default run does not."""
+"""Kubernetes' conformance tests beside Rempart. `hack/test conformance` runs this file; `hack/test full` does not."""
 import re
 
 import pytest

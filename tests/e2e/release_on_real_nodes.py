@@ -1,4 +1,4 @@
-"""Installs and updates Rempart as install.md and upgrading.md in the manual say. `hack/test release` runs this file; the default run does not."""
+"""Installs and updates Rempart as install.md and upgrading.md in the manual say. `hack/test release` runs this file; `hack/test full` does not."""
 import json
 import os
 import shutil
@@ -64,9 +64,9 @@ class AdminsInstallation(Installation):
         wait_until("the quick start's checks", lambda: self.shell(CHECK_COMMANDS), retry=(AssertionError,), interval=2)
 
     def shell(self, commands: str, status: int = 0, **env: object) -> Result:
-        (self._folder / "charts").unlink()
-        (self._folder / "charts").symlink_to(self.admin.folder / "charts")
-        return self.admin.shell(commands, self._folder, status, **env)
+        (self.folder / "charts").unlink()
+        (self.folder / "charts").symlink_to(self.admin.folder / "charts")
+        return self.admin.shell(commands, self.folder, status, **env)
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""cert-manager's controllers run in an enforcing region. `hack/test operators` runs this file; the default run does not."""
+"""cert-manager's controllers run in an enforcing region. `hack/test operators` runs this file; `hack/test full` does not."""
 import base64
 
 import pytest

@@ -1,4 +1,4 @@
-"""CloudNativePG runs Debian's PostgreSQL in an enforcing region. `hack/test operators` runs this file; the default run does not."""
+"""CloudNativePG runs Debian's PostgreSQL in an enforcing region. `hack/test operators` runs this file; `hack/test full` does not."""
 import platform
 import shutil
 from pathlib import Path

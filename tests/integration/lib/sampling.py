@@ -1,4 +1,4 @@
-"""Chooses which tests of tests/variations.txt the default run leaves out. hack/test sets TEST_SAMPLE and TEST_SAMPLE_SEED for that run.
+"""Chooses which tests of tests/variations.txt `hack/test full` leaves out. hack/test sets TEST_SAMPLE and TEST_SAMPLE_SEED for that run.
 
 As a program, it takes a suite's name, reads the output of --gtest_list_tests, and prints a GoogleTest filter.
 """

@@ -1,6 +1,6 @@
 """After a change, the very next request gets the new verdict. No case here retries a request.
 
-`hack/test policies` makes 200 changes beside a busy process for each core. The default run makes a few of each kind.
+`hack/test policies` makes 200 changes beside a busy process for each core. `hack/test full` makes a few of each kind.
 """
 import os
 import random

@@ -30,6 +30,9 @@ class Checkout:
             self.stub(f"build/tsan/bin/{name}", PASSING_GTEST)
         for feature in (*FEATURES, "../chart"):
             self.cases(feature, "def test_reception_store(): pass")
+        self.stub("tests/integration/tenant/test_main.py", "def test_main_path(): open('main-calls', 'a').write('ran\\n')")
+        (root / "tests/main_paths.txt").write_text("# one\ntests/integration/tenant/test_main.py::test_main_path\n")
+        shutil.copy(ROOT / "pyproject.toml", root)
 
     def stub(self, name: str, text: str) -> None:
         path = self.root / name
@@ -43,9 +46,9 @@ class Checkout:
     def calls(self, program: str) -> list[str]:
         return (self.root / f"{program}-calls").read_text().splitlines()
 
-    def start(self, *suites: str, **variables: str) -> subprocess.Popen[str]:
+    def start(self, *suites: str, program: str = "hack/test", **variables: str) -> subprocess.Popen[str]:
         env = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "HOME": str(self.root), "TEST_TIMEOUT": "120", **variables}
-        return subprocess.Popen(["hack/test", *suites], cwd=self.root, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return subprocess.Popen([program, *suites], cwd=self.root, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def expect(self, status: int, pattern: str, *suites: str, **variables: str) -> str:
         process = self.start(*suites, **variables)
@@ -60,18 +63,43 @@ def checkout(tmp_path: Path) -> Checkout:
     return Checkout(tmp_path)
 
 
-def test_default_run_has_every_feature_folder(checkout: Checkout) -> None:
-    output = checkout.expect(0, r" passed, 0 failed, 2 skipped$")
-    named_only = {"package", "dockerfile", "release", "flux", "keycloak", "manual"}
-    assert {feature for feature in FEATURES if f"== {feature}: 1 passed" not in output} == named_only
+def test_full_run_has_every_feature_folder(checkout: Checkout) -> None:
+    output = checkout.expect(0, r" passed, 0 failed, 2 skipped$", "full")
+    named_only = {"package", "dockerfile", "release", "flux", "keycloak", "manual", "debian"}
+    assert {feature for feature in FEATURES if not re.search(f"== {feature}: [12] passed", output)} == named_only
+
+
+def test_short_run_needs_no_real_nodes_npm_or_prometheus(checkout: Checkout) -> None:
+    checkout.stub("hack/bootstrap", 'echo "$*" >>bootstrap-calls')
+    checkout.expect(0, r"suites: unit features demo/tour\n.*\n3 passed, 0 failed, 0 skipped$")
+    assert {"e2e", "oidc", "prometheus", "full"}.isdisjoint(" ".join(checkout.calls("bootstrap")).split())
+
+
+def test_ci_runs_each_test_of_the_full_run_once(checkout: Checkout) -> None:
+    checkout.stub("hack/demo", "echo \"demo $*\" >>main-calls; echo 'demo: 1 checks passed, 0 failed'")
+    total = checkout.expect(0, " 0 failed", "full").splitlines()[-1]
+    of_full = sorted(checkout.calls("main"))
+    (checkout.root / "main-calls").unlink()
+    shutil.copytree(ROOT / ".ci", checkout.root / ".ci")
+    checkout.expect(0, f"suites: unit features demo/tour\n.*\n{total}$", program=".ci/run")
+    assert sorted(checkout.calls("main")) == of_full == ["demo ", "demo --all", "ran"]
+    checkout.stub("build/bin/unit_stub", "exit 3")
+    checkout.expect(1, r"== both runs.*failed: unit: unit_stub.* 1 failed, 2 skipped$", program=".ci/run")
+
+
+def test_all_names_every_suite_of_the_help(checkout: Checkout) -> None:
+    checkout.stub("hack/build", "exit 1")
+    suites = re.findall(r"suites: (.*)", checkout.expect(1, "the installation or the build", "all"))[0].split()
+    named_only = checkout.expect(0, "Usage", "--help").partition("Only when named")[2].partition("Environment")[0]
+    assert {*FEATURES, *re.findall(r"^ {12}([\w/-]+)", named_only, re.MULTILINE)} <= set(suites)
 
 
 def test_only_ci_waits_for_clang_tidy(checkout: Checkout) -> None:
     checkout.stub("hack/verify", "echo \"$*\" >>verify-calls; echo 'verify: 1 checks passed, 0 failed'")
-    checkout.expect(0, " 0 failed")
-    assert checkout.calls("verify") == ["--fast --without=tidy"]
+    checkout.expect(0, " 0 failed", "full")
+    assert checkout.calls("verify") == ["--fast --without=tidy --without=gcc"]
     assert "TEST_TIDY=1" in (ROOT / ".ci/run").read_text()
-    checkout.expect(0, " 0 failed", TEST_TIDY="1")
+    checkout.expect(0, " 0 failed", "rest", TEST_TIDY="1")
     assert checkout.calls("verify")[-1] == "--fast"
 
 
@@ -99,7 +127,7 @@ def domains(checkout: Checkout) -> Checkout:
 
 
 @pytest.mark.parametrize(("name", "built", "ran"), [("a", "unit_a", ["a *"]), ("unit_c", "unit_c", ["c *"]), ("Reader.*", "unit_b", ["b Reader.*"]),
-                                                    ("*Works", "all", ["a *Works", "b *Works", "c *Works"])])
+                                                    ("*Works", "unit_tests", ["a *Works", "b *Works", "c *Works"])])
 def test_unit_builds_only_the_program_that_it_needs(domains: Checkout, name: str, built: str, ran: list[str]) -> None:
     domains.expect(0, " 0 failed", f"unit/{name}")
     assert domains.calls("build") == [built]
@@ -109,14 +137,22 @@ def test_unit_builds_only_the_program_that_it_needs(domains: Checkout, name: str
 def test_quick_runs_what_a_change_touches(domains: Checkout) -> None:
     domains.stub("operator/a/plan.cc", "// edited")
     domains.expect(0, "unit programs: unit_a unit_b; .*== demo: 1 passed", "quick")
-    assert {"all", "unit_c"}.isdisjoint(domains.calls("build")[0].split()) and len(domains.calls("unit")) == 2
+    assert {"all", "unit_tests", "unit_c"}.isdisjoint(domains.calls("build")[0].split()) and len(domains.calls("unit")) == 2
     assert re.fullmatch(r"--since=\w+ conflicts http-library layers layout tidy", domains.calls("verify")[0])
     domains.stub("hack/demo", "exit 1")
     domains.expect(1, "failed: demo: story", "quick")
 
 
-def test_suite_dropped_for_time_fails_the_default_run_only(checkout: Checkout) -> None:
-    checkout.expect(1, r"failed: cluster: not run: .*raise TEST_MINUTES.*\n0 passed", TEST_MINUTES="0")
+def test_quick_names_the_suites_that_use_a_changed_helper(domains: Checkout) -> None:
+    domains.stub("tests/integration/lib/indirect.py", "from lib import helper")
+    domains.stub("tests/integration/release/test_user.py", "from lib.indirect import one")
+    domains.stub("tests/e2e/manual_on_real_nodes.py", "import lib.helper")
+    domains.stub("tests/integration/lib/helper.py", "")
+    domains.expect(0, "also run the suites that use it: hack/test manual release\n", "quick")
+
+
+def test_suite_dropped_for_time_fails_the_full_run_only(checkout: Checkout) -> None:
+    checkout.expect(1, r"failed: cluster: not run: .*raise TEST_MINUTES.*\n0 passed", "full", TEST_MINUTES="0")
     checkout.expect(0, r"\n2 passed, 0 failed, 0 skipped$", "demo", TEST_MINUTES="0")
     checkout.expect(1, "TEST_MINUTES .* whole number", TEST_MINUTES="1h")
 

@@ -1,4 +1,4 @@
-"""Which tests of tests/variations.txt the default run takes."""
+"""Which tests of tests/variations.txt `hack/test full` takes."""
 from collections import Counter
 
 from lib.sampling import gtest_names, left_out

@@ -5,9 +5,11 @@
 #include <vector>
 
 template class std::basic_string<char>;
+// NOLINTBEGIN(bugprone-std-namespace-modification): these add nothing to std, and only say where its code is compiled
 template class std::basic_string_view<char>;
 template class std::vector<std::string>;
 template class std::vector<char>;
+// NOLINTEND(bugprone-std-namespace-modification)
 
 namespace rempart::precompiled {
 

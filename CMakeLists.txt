@@ -1,21 +1,18 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(rempart VERSION 0.1.0 LANGUAGES CXX)  # hack/release --set-version copies it to the chart and the manual
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # no source imports one, and a scan reads each source once more
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 include(GNUInstallDirs)
+include(cmake/compiler.cmake)
 include(cmake/embed.cmake)
 include(cmake/standalone.cmake)
 include(cmake/targets.cmake)
-
-# Clang 19 copies in `Json x = {y}`, where GCC makes an array (CWG 2137). The tests must see what a release does.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22)
-  message(FATAL_ERROR "Rempart needs GCC 12 or newer, or Clang 22 or newer")
-endif()
 
 option(REMPART_TESTS "build the test programs" ON)
 option(REMPART_UNITY "compile the sources of a folder together: a first build is faster, one after a small change slower" ON)
@@ -44,7 +41,7 @@ elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
   add_compile_options(-mbranch-protection=standard -Wno-psabi)  # its notes are about code from GCC 9 and older
 endif()
 add_compile_options($<$<CXX_COMPILER_ID:Clang>:-Werror=thread-safety>)  # see src/base/mutex.h
-# GCC still gives both warnings. Clang would warn of GCC 12's own std::stable_sort, and of private aliases in a unity build.
+# GCC still gives both warnings. Clang would warn of Boost's and RapidCheck's aligned_storage, and of private aliases in a unity build.
 add_compile_options($<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations> $<$<CXX_COMPILER_ID:Clang>:-Wno-shadow>)
 # GCC spends much time collecting garbage. hack/build allows 2 GiB for each compiler.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=800000>)
@@ -57,12 +54,12 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebI
   add_compile_definitions($<$<NOT:$<BOOL:${REMPART_SANITIZE}>>:_FORTIFY_SOURCE=2>)
 endif()
 if(CMAKE_CROSSCOMPILING OR (NOT REMPART_TESTS AND NOT REMPART_FUZZ))
+  set(REMPART_FOR_PACKAGES ON)
   # A package's build ID is a hash that covers the debug info, which must therefore not have the checkout's path.
   add_compile_options(-fdebug-prefix-map=${CMAKE_SOURCE_DIR}=/usr/src/rempart)
 endif()
 if(CMAKE_SYSROOT)
   add_compile_options(-ffile-prefix-map=${CMAKE_SYSROOT}=)
-  set(CMAKE_SKIP_RPATH ON)
 endif()
 if(REMPART_SANITIZE)
   add_compile_options(-fsanitize=${REMPART_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
@@ -72,7 +69,7 @@ endif()
 
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
-find_package(Boost 1.74 REQUIRED)  # headers only
+find_package(Boost 1.74 CONFIG REQUIRED)  # headers only
 find_package(simdjson REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(fmt REQUIRED)

@@ -4,17 +4,23 @@
 #   docker build --build-arg COMMIT="$(git rev-parse --short HEAD)" -t registry.example/rempart/rempart-operator:0.1.0 .
 #
 # To compile only what changed since the last build, give the build a volume for its cache: with buildah or podman
-# `-v /var/cache/rempart-ccache:/ccache`, or on Debian 12 `-v ~/.cache/ccache:/ccache`, where hack/build has its own.
+# `-v /var/cache/rempart-ccache:/ccache`.
 # Build arguments: COMMIT, which --version names; JOBS, compilers at once.
+FROM docker.io/mambaorg/micromamba:2 AS micromamba
+
 FROM docker.io/library/debian:bookworm-slim AS build
-ENV CCACHE_DIR=/ccache LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive
+ENV CCACHE_DIR=/ccache LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive PATH=/opt/toolchain/bin:/usr/sbin:/usr/bin
 WORKDIR /src
 # A layer of its own, from the list that hack/bootstrap uses.
 COPY hack/packages hack/
 RUN apt-get update \
- && awk '$1 == "cpp" || $1 == "fast" {print $2}' hack/packages \
+ && awk '($1 == "cpp" || $1 == "fast") && $2 != "-" {print $2}' hack/packages \
     | xargs apt-get install -y --no-install-recommends ca-certificates \
  && rm -rf /var/lib/apt/lists/*
+# Debian's GCC and CMake are too old.
+COPY --from=micromamba /bin/micromamba /usr/bin/
+COPY hack/toolchain hack/
+RUN hack/toolchain /opt/toolchain g++ cmake
 COPY . .
 ARG COMMIT=unknown
 ARG JOBS=

@@ -10,9 +10,14 @@ set(CMAKE_SYSROOT ${REMPART_SYSROOT})
 set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
 set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -L ${CMAKE_SYSROOT})
-# The cross compiler has a glibc and a libstdc++ of its own, which get no security updates.
-set(libraries ${CMAKE_SYSROOT}/usr/lib)
-set(CMAKE_EXE_LINKER_FLAGS_INIT "-B${libraries}/aarch64-linux-gnu -L${libraries}/aarch64-linux-gnu -L${libraries}/gcc/aarch64-linux-gnu/12")
+# The cross compiler does not know Debian's folders.
+set(CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
+set(libraries ${CMAKE_SYSROOT}/usr/lib/aarch64-linux-gnu)
+set(CMAKE_C_FLAGS_INIT "-idirafter ${CMAKE_SYSROOT}/usr/include/aarch64-linux-gnu")
+set(CMAKE_CXX_FLAGS_INIT ${CMAKE_C_FLAGS_INIT})
+foreach(kind EXE MODULE SHARED)
+  set(CMAKE_${kind}_LINKER_FLAGS_INIT "-B${libraries} -Wl,-rpath-link,${libraries}")
+endforeach()
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)

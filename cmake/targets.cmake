@@ -58,6 +58,9 @@ function(rempart_program name main library)
   target_link_libraries(${name} PRIVATE ${library} optimised_templates)
   # mold takes every object that has a template in common out of a library, and with it shared libraries that nothing calls.
   target_link_options(${name} PRIVATE -fuse-ld=bfd)
+  if(REMPART_FOR_PACKAGES)
+    bundle_cxx_library(${name})
+  endif()
 endfunction()
 
 # Sets `variable` to a shared library that only the programs which call it load.

@@ -196,9 +196,11 @@ kubernetes_dir() {
   say "$CACHE/tools/kubernetes-$CLUSTER_VERSION"
 }
 
-# python_list NAME: pip's requirements, with hashes, of what hack/verify runs (checkers) and of what tests/clients drives (clients)
+# python_list NAME: pip's requirements, with hashes, of what scripts and tests import (pytest), of what hack/verify runs (checkers)
+# and of what tests/clients drives (clients)
 python_list() {
   case $1 in
+    pytest) say "$ROOT/hack/requirements.txt" ;;
     checkers) say "$ROOT/hack/verify.d/requirements.txt" ;;
     clients) say "$ROOT/tests/clients/requirements.txt" ;;
   esac
@@ -209,6 +211,11 @@ python_tools() {
   hash=$(sha256sum <"$(python_list "$1")")
   say "$CACHE/python/$1-${hash:0:16}"
 }
+
+# What hack/bootstrap installs comes first, also if it appears while a script runs.
+TOOLCHAIN=$CACHE/conda/toolchain
+PATH=$(python_tools pytest)/bin:$TOOLCHAIN/bin:$PATH
+set +o hashall
 
 # Helm 4, from conda-forge; `hack/bootstrap helm4` installs it if there is micromamba.
 HELM4_VERSION=4.2.0
@@ -247,7 +254,7 @@ libraries_dir() {
 }
 library_packages() {
   awk '($1 == "cpp" || $1 == "unit") && $2 ~ /^lib|-dev$/ {print $2}' "$ROOT/hack/packages"
-  printf '%s\n' libc6-dev libstdc++-12-dev libsofthsm2 tzdata ca-certificates base-files
+  printf '%s\n' libc6-dev libstdc++6 libsofthsm2 tzdata ca-certificates base-files
 }
 # static_dir ARCH: the static libraries that Debian lacks. sysroot_dir: Debian's libraries for arm64.
 static_dir() { say "$(libraries_dir)/static-$1"; }

@@ -13,9 +13,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 100
     container:
-      image: debian:12
+      image: mambaorg/micromamba:2-debian12
       # Tests create namespaces, and need a first process that reaps their children.
-      options: --privileged --init
+      options: --privileged --init --user root
     env:
       XDG_CACHE_HOME: /var/cache/ci
     steps:

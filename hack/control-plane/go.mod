@@ -3,7 +3,7 @@
 // release's by replace. What wants newer libraries than this release was tested with is in companions/go.mod.
 module rempart.dev/hack/control-plane
 
-go 1.26.6
+go 1.27.5
 
 tool (
 	go.etcd.io/etcd/server/v3

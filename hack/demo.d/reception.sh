@@ -7,7 +7,7 @@ source "$ROOT/hack/demo.d/registries.sh"
 
 oci_push() { "$ROOT/hack/demo.d/oci_push.py" "$1" "$(host_of "$2")/acme/api" "${@:3}"; } # COMMAND REGISTRY ARGUMENT...
 workflow=https://ci.vendor.example/acme/api/release.yaml@refs/tags
-sigstore() { /usr/bin/python3 -B "$ROOT/hack/demo.d/local_sigstore.py" "$state/sigstore" "$@"; }
+sigstore() { python3 -B "$ROOT/hack/demo.d/local_sigstore.py" "$state/sigstore" "$@"; }
 publish() { # VERSION PACKAGE=VERSION...: sets $digest
   digest=$(oci_push push supplier "$1")
   jq -n '{spdxVersion: "SPDX-2.3", packages: [$ARGS.positional[] | split("=") | {name: .[0], versionInfo: .[1]}]}' --args "${@:2}" |

@@ -24,13 +24,15 @@ missing_steps() {
   local missing
   mapfile -t missing < <(missing_packages "${DEMO_PACKAGES[@]}")
   ((${#missing[@]} == 0)) || say "$((30 + 3 * ${#missing[@]})) install with apt-get, as root: ${missing[*]}"
+  mapfile -t missing < <(missing_tools "${DEMO_PACKAGES[@]}")
+  ((${#missing[@]} == 0)) || say "$((20 * ${#missing[@]})) download from conda-forge: ${missing[*]}"
   control_plane_steps
   [[ ${REMPART_BUILT:-} || -x $ROOT/build/bin/rempart-keys ]] || say "450 compile Rempart into $ROOT/build"
 }
 
 announce() {
   local seconds text total=0 cores
-  require_apt "${DEMO_PACKAGES[@]}"
+  require_installers "${DEMO_PACKAGES[@]}"
   while read -r seconds text; do
     ((total)) || say "The demo will first:"
     total=$((total + seconds))

@@ -30,7 +30,7 @@ one_a_core() {
 gtest() {
   local tests=${filter:-*}
   if [[ ${TEST_SAMPLE:-1} != 1 && ! $filter ]]; then
-    tests=$("$1/bin/$2" --gtest_list_tests | /usr/bin/python3 -B "$ROOT/tests/integration/lib/sampling.py" "$suite") || return
+    tests=$("$1/bin/$2" --gtest_list_tests | python3 -B "$ROOT/tests/integration/lib/sampling.py" "$suite") || return
   fi
   REMPART_TEST_LOGS=$LOGS/$suite bounded "${launcher[@]}" "$1/bin/$2" --gtest_output="json:$LOGS/$suite/$3.json" \
     --gtest_brief=0 --gtest_color=no --gtest_filter="$tests" "${@:4}"

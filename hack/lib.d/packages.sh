@@ -17,11 +17,16 @@ has_file() { # GLOB|GLOB...
   return 1
 }
 
+has_release() { # COMMAND VERSION
+  local found
+  found=$("$1" --version 2>/dev/null | sed -nE '1s/.* ([0-9]+\.[0-9]+\.[0-9]+).*/\1/p') && [[ $found ]] && printf '%s\n' "$2" "$found" | sort -V -C
+}
+
 is_there() { # PROBE
   case $1 in
     '<'*) has_header "${1:1:-1}" ;;
     /*) has_file "$1" ;;
-    python:*) /usr/bin/python3 -c 'import importlib.util as u, sys; sys.exit(not u.find_spec(sys.argv[1]))' "${1#*:}" 2>/dev/null ;;
+    *'>='*) has_release "${1%>=*}" "${1#*>=}" ;;
     *) command -v "$1" >/dev/null ;;
   esac
 }
@@ -37,24 +42,39 @@ missing_lines() {
     is_there "$probe" || say "$package $probe $why"
   done <"$ROOT/hack/packages"
 }
-missing_packages() { missing_lines "$@" | while read -r package _; do say "$package"; done; } # GROUP...
+missing_packages() { missing_lines "$@" | while read -r package _; do [[ $package == - ]] || say "$package"; done; } # GROUP...
+missing_tools() { missing_lines "$@" | while read -r package probe _; do [[ $package != - ]] || say "${probe%>=*}"; done; } # GROUP...
 
 apt() {
   as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -o Acquire::Retries=3 -o DPkg::Lock::Timeout=600 "$@"
 }
 
-# require_apt GROUP...: without it, names what is missing and ends the script
-require_apt() {
-  local package probe why
-  ! has_apt && [[ $(missing_lines "$@") ]] || return 0
-  warn "These are missing. Install them with your system's package manager, and run this again:"
-  missing_lines "$@" | while read -r package probe why; do warn "  ${probe#python:} ($why). Debian's package: $package"; done
+# require_installers GROUP...: names what is missing and cannot be installed here, and then ends the script
+require_installers() {
+  local package probe why lines=()
+  while read -r package probe why; do
+    if [[ $package == - ]]; then
+      command -v micromamba >/dev/null || lines+=("${probe/>=/ } or newer ($why). If there is micromamba, this script installs it")
+    else
+      has_apt || lines+=("$probe ($why). Debian's package: $package")
+    fi
+  done < <(missing_lines "$@")
+  ((${#lines[@]})) || return 0
+  warn 'These are missing. Install them, and run this again:'
+  printf '  %s\n' "${lines[@]}" >&2
   exit 1
+}
+
+install_tools() { # GROUP...
+  local missing
+  mapfile -t missing < <(missing_tools "$@")
+  ((${#missing[@]})) || return 0
+  say "installing from conda-forge: ${missing[*]}"
+  run_long 'tools' "$CACHE/logs/toolchain.log" "$ROOT/hack/toolchain" "$TOOLCHAIN" "${missing[@]}"
 }
 
 install_packages() { # GROUP...
   local missing log=$CACHE/logs/apt.log updated=$CACHE/logs/apt-update.log
-  require_apt "$@"
   mapfile -t missing < <(missing_packages "$@")
   ((${#missing[@]})) || return 0
   say "installing packages: ${missing[*]}"
@@ -63,8 +83,6 @@ install_packages() { # GROUP...
     run_long 'package lists' "$log" apt update
     mv "$log" "$updated"
   fi
-  # Headers as new as the image has them: else what is compiled here is compiled once more for it (the suite dockerfile).
-  [[ " $* " != *' cpp '* ]] || missing+=(libssl-dev linux-libc-dev)
   run_long 'packages' "$log" apt install -y --no-install-recommends "${missing[@]}"
   mapfile -t missing < <(missing_packages "$@")
   ((${#missing[@]} == 0)) || die "installed, but their probes in hack/packages find nothing: ${missing[*]}"

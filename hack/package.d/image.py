@@ -3,7 +3,7 @@
 
 Entry point, user, ports and labels are those of the Dockerfile's last stage. All times are SOURCE_DATE_EPOCH.
 
-Usage: image.py --root FOLDER --dockerfile FILE --version V --commit C --name NAME [--architecture A] --out PATH
+Usage: image.py --root FOLDER --dockerfile FILE --version V --commit C --gcc VERSION --name NAME [--architecture A] --out PATH
        writes PATH.tar and PATH.spdx.json
 """
 import argparse
@@ -123,17 +123,28 @@ def installed(package: str) -> dict[str, str]:
         return fields(answer.read())
 
 
-def parts(root: Path, name: str, version: str, commit: str, when: int) -> Json:
+def cxx_library(gcc: str) -> dict[str, str]:
+    """It comes with the compiler, and is no package of Debian's."""
+    return {"Package": "libstdc++", "Version": gcc, "Purl": f"pkg:generic/gcc@{gcc}"}
+
+
+def debian_purl(package: dict[str, str]) -> str:
+    upstream = "&upstream=" + package["Source"].split()[0] if "Source" in package else ""  # Debian's advisories name the source package
+    release = f"{package['Package']}@{package['Version']}".replace("+", "%2B")
+    return f"pkg:deb/debian/{release}?arch={package['Architecture']}&distro=debian-12{upstream}"
+
+
+def parts(root: Path, name: str, version: str, commit: str, gcc: str, when: int) -> Json:
     """Which packages are in the image, or compiled into its programs."""
     present = [fields(path.read_text()) for path in sorted((root / "var/lib/dpkg/status.d").iterdir())]
     data = [one for one in present if one["Architecture"] == "all"]
-    libraries = [one for one in present if one not in data]
+    libraries = [one for one in present if one not in data] + [cxx_library(gcc)]
     compiled = [installed(package) for package in COMPILED_IN]
     return sbom({"DYNAMIC_LINK": libraries, "STATIC_LINK": compiled, "CONTAINS": data}, name, version, commit, when)
 
 
 def sbom(related: dict[str, list[dict[str, str]]], name: str, version: str, commit: str, when: int) -> Json:
-    """An SPDX document of Rempart and these Debian packages, by their relation to it."""
+    """An SPDX document of Rempart and these packages, by their relation to it."""
     first = {
         "SPDXID": "SPDXRef-rempart", "name": "rempart", "versionInfo": version, "downloadLocation": "NOASSERTION",
         "filesAnalyzed": False, "licenseDeclared": "Apache-2.0", "licenseConcluded": "Apache-2.0", "copyrightText": "NOASSERTION",
@@ -142,14 +153,12 @@ def sbom(related: dict[str, list[dict[str, str]]], name: str, version: str, comm
     for relation, found in related.items():
         for one in found:
             spdx = "SPDXRef-" + re.sub(r"[^A-Za-z0-9.-]", "-", one["Package"])
-            upstream = "&upstream=" + one["Source"].split()[0] if "Source" in one else ""  # Debian's advisories name the source package
             packages.append({
                 "SPDXID": spdx, "name": one["Package"], "versionInfo": one["Version"], "downloadLocation": "NOASSERTION",
                 "filesAnalyzed": False, "licenseDeclared": "NOASSERTION", "licenseConcluded": "NOASSERTION", "copyrightText": "NOASSERTION",
                 "externalRefs": [{
                     "referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
-                    "referenceLocator": f"pkg:deb/debian/{one['Package'].replace('+', '%2B')}@{one['Version'].replace('+', '%2B')}"
-                                        f"?arch={one['Architecture']}&distro=debian-12{upstream}",
+                    "referenceLocator": one.get("Purl") or debian_purl(one),
                 }],
             })  # fmt: skip
             relations.append(("SPDXRef-rempart", relation, spdx))
@@ -172,7 +181,7 @@ def sbom(related: dict[str, list[dict[str, str]]], name: str, version: str, comm
 
 def main() -> int:
     parser = argparse.ArgumentParser()
-    for flag in ("--root", "--dockerfile", "--version", "--commit", "--name", "--out"):
+    for flag in ("--root", "--dockerfile", "--version", "--commit", "--gcc", "--name", "--out"):
         parser.add_argument(flag, required=True)
     parser.add_argument("--architecture", default="")
     given = parser.parse_args()
@@ -180,7 +189,7 @@ def main() -> int:
     root = Path(given.root)
     config = last_stage(Path(given.dockerfile).read_text(), {"VERSION": given.version, "COMMIT": given.commit})
     pack(root, config, given.name, when, architecture=given.architecture).write(Path(f"{given.out}.tar"))
-    listed = parts(root, f"{given.name}-{given.architecture}".rstrip("-"), given.version, given.commit, when)
+    listed = parts(root, f"{given.name}-{given.architecture}".rstrip("-"), given.version, given.commit, given.gcc, when)
     Path(f"{given.out}.spdx.json").write_text(json.dumps(listed, indent=1) + "\n")
     return 0
 

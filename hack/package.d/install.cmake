@@ -26,7 +26,11 @@ foreach(pair rempart-operator=operator rempart-keys=keys rempart-airlock=airlock
   list(GET pair 1 component)
   install(TARGETS ${program} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${component})
   install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${DOC}/${program} RENAME copyright COMPONENT ${component})
-  written_by(${program} ${program}.1 /usr/bin/python3 -B ${CMAKE_SOURCE_DIR}/hack/package.d/man.py ${CMAKE_CROSSCOMPILING_EMULATOR}
+  if(REMPART_FOR_PACKAGES)
+    install(DIRECTORY ${CMAKE_BINARY_DIR}/lib/${program} DESTINATION lib COMPONENT ${component})
+    install(FILES /usr/share/doc/libstdc++6/copyright DESTINATION ${DOC}/${program} RENAME copyright.libstdc++ COMPONENT ${component} OPTIONAL)
+  endif()
+  written_by(${program} ${program}.1 python3 -B ${CMAKE_SOURCE_DIR}/hack/package.d/man.py ${CMAKE_CROSSCOMPILING_EMULATOR}
              $<TARGET_FILE:${program}>)
   install(FILES ${generated}/${program}.1 DESTINATION ${MAN} COMPONENT ${component})
 endforeach()

@@ -21,7 +21,7 @@ from new_code import ROOT, new_code, recent_base, since_argument
 from tidy import PRECOMPILED, apart, read, with_headers
 
 # What CMakeLists.txt gives to Clang alone, and the output.
-NOT_FOR_GCC = re.compile(r" -Werror=thread-safety| -Wno-deprecated-declarations| -Wno-shadow| -D_GLIBCXX23_CONSTEXPR=| -o \S+")
+NOT_FOR_GCC = re.compile(r" --gcc-install-dir=\S+| -Werror=thread-safety| -Wno-deprecated-declarations| -Wno-shadow| -D_GLIBCXX23_CONSTEXPR=| -o \S+")
 
 
 @dataclass

@@ -54,7 +54,7 @@ class Checks:
         except Exception as error:
             self.that(name, type(error) is kind and words in str(error), repr(error))
 
-    def run(self, part: str, test: Callable[["Checks", Service], None], service: Service) -> None:
+    def run(self, part: str, test: Callable[[Checks, Service], None], service: Service) -> None:
         """A test that ends with an error of its own is one failure, and the next one runs."""
         self.part = part
         try:

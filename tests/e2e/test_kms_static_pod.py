@@ -68,7 +68,7 @@ class StaticPod:
         listed = wait_until("list to succeed", lambda: self.shell("rempart-keys kms list -o json"), retry=(AssertionError,), interval=1)
         return [one["state"] for one in json.loads(listed.stdout)["versions"]]
 
-    def send_backup(self, to: "StaticPod") -> None:
+    def send_backup(self, to: StaticPod) -> None:
         self.shell(*BACK_UP, "cp /etc/rempart-kms/pin .")
         for name in ("pin", "kms-token.tar.gz"):
             shutil.copy(self.home / name, to.home)

@@ -2,7 +2,7 @@
 // with which the API server merges server-side applies, and containerd needs a newer CRI than that release's kubelet.
 module rempart.dev/hack/control-plane/companions
 
-go 1.26.6
+go 1.27.5
 
 tool (
 	github.com/containerd/containerd/v2/cmd/containerd

@@ -1,7 +1,7 @@
 // etcd's restore tool, for the tests. Keep its version that of etcd in ../go.mod.
 module rempart.dev/hack/control-plane/etcdutl
 
-go 1.26.6
+go 1.27.5
 
 tool go.etcd.io/etcd/etcdutl/v3
 

@@ -2,7 +2,7 @@
 // (hack/control-plane/go.mod).
 module rempart.dev/tests/bench/rules
 
-go 1.26.6
+go 1.27.5
 
 require (
 	k8s.io/api v0.36.3

@@ -12,4 +12,4 @@ eval "$("$ROOT/hack/cluster" env "$name")"
 kubectl apply -f "$ROOT/crds/" >/dev/null
 wait_until 30 kubectl get airlocks,releases.rempart.dev,releaseapprovals >/dev/null 2>&1
 PATH=$ROOT/build/release/bin:$(image_tools_dir)/bin:$(tools_dir)/bin:$PATH PYTHONPATH=$ROOT/hack/demo.d \
-  /usr/bin/python3 -B "$ROOT/tests/bench/scripts/airlock.py" "$state" "$@"
+  python3 -B "$ROOT/tests/bench/scripts/airlock.py" "$state" "$@"

@@ -11,4 +11,4 @@ case ${1:-} in
 esac
 export REMPART_BIN=${REMPART_BIN:-$ROOT/build/release/bin}
 "$REMPART_BIN/bench_history" --benchmark_repetitions=3 --benchmark_report_aggregates_only=true
-PYTHONPATH=$ROOT/tests/integration exec /usr/bin/python3 -B "$ROOT/tests/bench/scripts/history_cpu.py" "${1:-120}"
+PYTHONPATH=$ROOT/tests/integration exec python3 -B "$ROOT/tests/bench/scripts/history_cpu.py" "${1:-120}"

@@ -9,7 +9,7 @@ source "$ROOT/hack/lib.d/supplier.sh"
 FOLLOWERS=1000 RELEASES=500 CHANGES=21
 
 # Microseconds, of threads that have exited too. The process's CPU clock has the id ~pid << 3 | 2 (clock_getcpuclockid).
-cpu() { /usr/bin/python3 -SIc "import time; print(time.clock_gettime_ns(~$operator << 3 | 2) // 1000)"; }
+cpu() { python3 -SIc "import time; print(time.clock_gettime_ns(~$operator << 3 | 2) // 1000)"; }
 # Idleness has no event: a second in which it used next to no CPU.
 await_idle() {
   local before=0 now

@@ -2,7 +2,7 @@
 // Keep the other versions equal to those of hack/control-plane/go.mod: Go then reuses the packages that it compiled for the control plane.
 module rempart.dev/tests/e2e/network-policies
 
-go 1.26.6
+go 1.27.5
 
 tool sigs.k8s.io/kube-network-policies/cmd
 

@@ -10,7 +10,7 @@ from lib.process import Result, run
 
 
 def generate(root: Path, *flags: str, status: int = 0) -> Result:
-    return run("/usr/bin/python3", "-B", root / "hack/generate.d/docs.py", "--programs", BIN, *flags, status=status)
+    return run("python3", "-B", root / "hack/generate.d/docs.py", "--programs", BIN, *flags, status=status)
 
 
 @pytest.fixture

@@ -11,6 +11,7 @@ from lib.paths import CACHE, ROOT, bootstrap, shell_path
 from lib.process import run
 
 BASE = "docker.io/library/debian:bookworm-slim"
+MICROMAMBA = "docker.io/mambaorg/micromamba:2"
 IMAGE = "registry.example/rempart/rempart-operator:test"
 STORE = CACHE / "dockerfile"  # keeps the base and the layers for the next run
 GIT = ("git", "-c", f"safe.directory={ROOT}", "-C", ROOT)
@@ -36,11 +37,19 @@ class Buildah:
         self("config", "--cmd", "bash", container)
         self("commit", "--rm", container, BASE)
 
+    def create_micromamba(self) -> None:
+        """Has this machine's program where its makers' image has it."""
+        container = self("from", "scratch")
+        self("add", container, os.path.realpath(shutil.which("micromamba") or ""), "/bin/micromamba")
+        self("commit", "--rm", container, MICROMAMBA)
+
 
 @pytest.fixture
 def buildah(work: Path) -> Buildah:
     if os.geteuid():
         pytest.skip("buildah and debootstrap need root")
+    if not shutil.which("micromamba"):
+        pytest.skip("the build takes GCC from conda-forge, and there is no micromamba")
     for name in ("lower", "upper", "work"):
         (STORE / "probe" / name).mkdir(parents=True, exist_ok=True)
     probe = run("unshare", "--mount", "--net", "--pid", "--fork", "mount", "-t", "overlay", "overlay", "-o",
@@ -53,6 +62,7 @@ def buildah(work: Path) -> Buildah:
 
 def test_dockerfile_builds_an_image_whose_programs_run(buildah: Buildah, work: Path, cleanup: ExitStack) -> None:
     buildah.create_base()
+    buildah.create_micromamba()
     context, ccache = work / "context", Path(run("ccache", "--get-config", "cache_dir").stdout.strip())
     for folder in (context, ccache):
         folder.mkdir(parents=True, exist_ok=True)
@@ -60,14 +70,16 @@ def test_dockerfile_builds_an_image_whose_programs_run(buildah: Buildah, work: P
     run("tar", "-C", context, "-xf", work / "tracked.tar")
     commit = run(*GIT, "rev-parse", "--short", "HEAD").stdout.strip()
 
-    # apt in the build uses this machine's mirror and CA certificates. The bundle is not mounted at its usual path, because an
+    # apt and micromamba in the build use this machine's mirror and CA certificates. The bundle is not mounted at its usual path, because an
     # upgrade of the package ca-certificates must be able to replace that file.
     apt = work / "apt"
     run("cp", "-rL", "/etc/apt", apt)
     shutil.copy("/etc/ssl/certs/ca-certificates.crt", apt / "mirror-ca.crt")
     (apt / "apt.conf.d/zz-mirror-ca").write_text('Acquire::https::CaInfo "/etc/apt/mirror-ca.crt";\n')
+    (work / "condarc").write_text("ssl_verify: /etc/apt/mirror-ca.crt\n")
     buildah("bud", "--pull=never", "--network", "host", "--isolation", "oci", "--layers", "--build-arg", f"COMMIT={commit}",
-            "--build-arg", f"JOBS={shell_path('build_jobs')}", "-v", f"{ccache}:/ccache", "-v", f"{apt}:/etc/apt:ro", "-t", IMAGE, context)
+            "--build-arg", f"JOBS={shell_path('build_jobs')}", "-v", f"{ccache}:/ccache", "-v", f"{apt}:/etc/apt:ro",
+            "-v", f"{work}/condarc:/root/.condarc:ro", "-t", IMAGE, context)
 
     config = json.loads(buildah("inspect", "--type", "image", IMAGE))["OCIv1"]["config"]
     assert (config["User"], config["Entrypoint"]) == ("65532:65532", ["/usr/bin/rempart-operator"])

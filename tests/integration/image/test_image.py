@@ -80,9 +80,10 @@ def test_time_zone_is_present(root: Path, zone: str) -> None:
     assert (root / "usr/share/zoneinfo" / zone).read_bytes() == Path("/usr/share/zoneinfo", zone).read_bytes()
 
 
-def test_sbom_lists_the_cas(root: Path, work: Path) -> None:
+def test_sbom_lists_the_cas_and_the_compilers_library(root: Path, work: Path) -> None:
     # The SBOM comes from dpkg's entries. Compressing the binaries too would take most of this suite's time.
     small = shutil.copytree(root, work / "root", symlinks=True, ignore=shutil.ignore_patterns("*.so*", *PROGRAMS))
     run(sys.executable, "-B", ROOT / "hack/package.d/image.py", "--root", small, "--dockerfile", ROOT / "Dockerfile", "--version", 0,
-        "--commit", 0, "--name", "test:0", "--out", work / "image", env={"SOURCE_DATE_EPOCH": 0})
-    assert "ca-certificates" in [one["name"] for one in json.loads((work / "image.spdx.json").read_text())["packages"]]
+        "--commit", 0, "--gcc", "16.1.0", "--name", "test:0", "--out", work / "image", env={"SOURCE_DATE_EPOCH": 0})
+    versions = {one["name"]: one["versionInfo"] for one in json.loads((work / "image.spdx.json").read_text())["packages"]}
+    assert "ca-certificates" in versions and versions["libstdc++"] == "16.1.0" and "libstdc++6" not in versions

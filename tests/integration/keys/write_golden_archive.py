@@ -1,6 +1,6 @@
 """Writes a folder like tests/golden/archive-v1 with the rempart-keys in REMPART_BIN, for later versions to open.
 
-Usage: PYTHONPATH=tests/integration /usr/bin/python3 -B tests/integration/keys/write_golden_archive.py FOLDER
+Usage: PYTHONPATH=tests/integration python3 -B tests/integration/keys/write_golden_archive.py FOLDER
 """
 import shutil
 import sys

@@ -1,6 +1,6 @@
 """Writes a folder like tests/golden/keys-v2 with the current rempart-keys, for later versions to open.
 
-Usage: PYTHONPATH=tests/integration /usr/bin/python3 -B tests/integration/keys/write_golden_keys.py FOLDER
+Usage: PYTHONPATH=tests/integration python3 -B tests/integration/keys/write_golden_keys.py FOLDER
 """
 import json
 import shutil

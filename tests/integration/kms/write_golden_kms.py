@@ -1,6 +1,6 @@
 """Writes a folder like tests/golden/kms-v1 with the current rempart-keys, for later versions to open.
 
-Usage: PYTHONPATH=tests/integration /usr/bin/python3 -B tests/integration/kms/write_golden_kms.py FOLDER
+Usage: PYTHONPATH=tests/integration python3 -B tests/integration/kms/write_golden_kms.py FOLDER
 """
 import json
 import shutil

@@ -56,7 +56,7 @@ def condition(resource: Object | None, name: str) -> Object:
 
 
 class ApiError(Exception):
-    def __init__(self, response: "Response") -> None:
+    def __init__(self, response: Response) -> None:
         super().__init__(f"{response.request}: {response.status} {response.message}")
         self.status, self.message = response.status, response.message
 

@@ -28,7 +28,7 @@ Failure = Literal["malformed", "undecryptable", "unauthenticated", "missing", "d
 class _Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: "CloudKms"
+    server: CloudKms
 
     def do_GET(self) -> None:
         request = self.rfile.read(int(self.headers.get("Content-Length", 0)))

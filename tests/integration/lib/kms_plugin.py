@@ -57,7 +57,7 @@ class KmsPlugin:
     The plugin takes that module for a network HSM. With `plain`, it gets SoftHSM's own. With `token_of`, it is another node of that plugin's cluster.
     """
 
-    def __init__(self, pin: str = "12345678", *, plain: bool = False, node: str = "a", token_of: "KmsPlugin | None" = None) -> None:
+    def __init__(self, pin: str = "12345678", *, plain: bool = False, node: str = "a", token_of: KmsPlugin | None = None) -> None:
         self.folder = folder = temp_dir("kms")
         self.program, self.socket, self.state = BIN / "rempart-keys", folder / "kms.sock", folder / "state"
         self.tokens, self.faults = folder / "tokens", folder / "faults/now"
@@ -180,7 +180,7 @@ class KmsPlugin:
         if running:
             self.start()
 
-    def receive_token(self, source: "KmsPlugin") -> None:
+    def receive_token(self, source: KmsPlugin) -> None:
         """Backs up the other node's token and adds it to this one, with the commands of docs/how-to/keys/kms.md."""
         back_up = documented("-czf") + "\narchive_kms && mv kms-token-*.tar.gz kms-token.tar.gz"
         for plugin, script in ((source, back_up), (self, documented("--skip-old-files"))):

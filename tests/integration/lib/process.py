@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, ClassVar, Self
 
 from lib.paths import log_dir
-from lib.wait import TIMEOUT, T, wait_until
+from lib.wait import TIMEOUT, wait_until
 
 Env = Mapping[str, object]  # added to this process's environment; None removes a variable
 
@@ -58,7 +58,7 @@ class Process:
     `with` stops it. Other options go to subprocess.Popen.
     """
 
-    started: ClassVar[list["Process"]] = []
+    started: ClassVar[list[Process]] = []
     _numbers = itertools.count(1)
 
     def __init__(self, name: str, *command: object, env: Env | None = None, log: Path | None = None, **options: Any) -> None:
@@ -90,7 +90,7 @@ class Process:
     def wait(self, timeout: float = TIMEOUT) -> int:
         return self.popen.wait(timeout)
 
-    def wait_until(self, what: str, attempt: Callable[[], T | None], **options: Any) -> T:
+    def wait_until[T](self, what: str, attempt: Callable[[], T | None], **options: Any) -> T:
         """Like wait_until, but fails as soon as the process has exited."""
         def while_running() -> T | None:
             if not self.running():

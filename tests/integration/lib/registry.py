@@ -39,7 +39,7 @@ def sign(key: Path, text: str) -> bytes:
 
 
 class Request(http.server.BaseHTTPRequestHandler):
-    server: "Server"
+    server: Server
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 

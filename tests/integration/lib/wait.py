@@ -1,14 +1,12 @@
 """Polls for a condition."""
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
-T = TypeVar("T")
 TIMEOUT = 120.0
 
 
-def wait_until(what: str | Callable[[], str], attempt: Callable[[], T | None], timeout: float = TIMEOUT, *,
-               retry: tuple[type[Exception], ...] = (), interval: float = 0.25) -> T:
+def wait_until[T](what: str | Callable[[], str], attempt: Callable[[], T | None], timeout: float = TIMEOUT, *,
+                  retry: tuple[type[Exception], ...] = (), interval: float = 0.25) -> T:
     """Returns the first true result of `attempt`. An exception in `retry` means "not yet".
 
     `what` may be a function, to describe the state at the timeout. The pause grows to `interval`, and is longer after a slow attempt.

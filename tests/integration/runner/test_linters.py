@@ -43,12 +43,12 @@ class Repository:
             self.commit({}, apart)
 
     def lint(self, linter: str, status: int) -> str:
-        units = [{"directory": str(self.root), "file": str(file), "command": f"c++ -std=c++2b -Wall -c {file}"}
+        units = [{"directory": str(self.root), "file": str(file), "command": f"c++ -std=c++23 -Wall -c {file}"}
                  for file in self.root.glob("src/*.cc")]
         (self.root / "build").mkdir(exist_ok=True)
         (self.root / "build/compile_commands.json").write_text(json.dumps(units))
         arguments = ("--new", shell_path("python_tools", "checkers") / "bin/clang-tidy") if linter == "tidy" else ()
-        return run("/usr/bin/python3", "-B", f"hack/verify.d/{linter}.py", *arguments, "build", "build/stamps", cwd=self.root, status=status).output
+        return run("python3", "-B", f"hack/verify.d/{linter}.py", *arguments, "build", "build/stamps", cwd=self.root, status=status).output
 
 
 @pytest.fixture

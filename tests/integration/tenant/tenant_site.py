@@ -46,7 +46,7 @@ def deployment(name: str, image: str, channel: str = "", level: str = "info", **
 class Tenant(ClusterClient):
     """Its kubeconfig's namespace is its own."""
 
-    def __init__(self, site: "Site", namespace: str, labels: dict[str, str]) -> None:
+    def __init__(self, site: Site, namespace: str, labels: dict[str, str]) -> None:
         self.namespace, self._admin = namespace, site.api
         site.api.create_namespace(namespace, labels)
         site.api.create({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding", "metadata": {"name": "tenant"},

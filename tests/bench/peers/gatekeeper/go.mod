@@ -1,7 +1,7 @@
 // Gatekeeper, for hack/bench: its controller manager and gator. This file says the version (checksums in go.sum).
 module rempart.dev/tests/bench/peers/gatekeeper
 
-go 1.26.6
+go 1.27.5
 
 require (
 	cel.dev/expr v0.25.1 // indirect

@@ -2,7 +2,7 @@
 // Kyverno itself replaces is repeated.
 module rempart.dev/tests/bench/peers/kyverno
 
-go 1.26.6
+go 1.27.5
 
 replace k8s.io/pod-security-admission => github.com/kyverno/pod-security-admission v0.0.0-20251031094455-46f20778634f
 

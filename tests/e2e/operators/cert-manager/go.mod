@@ -1,7 +1,7 @@
 // Pins cert-manager, whose controllers `hack/test operators` runs on the real nodes. `hack/bootstrap operators` builds it.
 module rempart.dev/tests/e2e/operators/cert-manager
 
-go 1.26.6
+go 1.27.5
 
 require github.com/cert-manager/cert-manager v1.21.3
 

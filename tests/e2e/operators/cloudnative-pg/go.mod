@@ -1,7 +1,7 @@
 // Pins CloudNativePG, which `hack/test operators` runs on the real nodes. `hack/bootstrap operators` builds it.
 module rempart.dev/tests/e2e/operators
 
-go 1.26.6
+go 1.27.5
 
 tool github.com/cloudnative-pg/cloudnative-pg/cmd/manager
 

@@ -1,6 +1,6 @@
 module rempart.dev/tests/flux-controllers
 
-go 1.27.3
+go 1.27.5
 
 tool (
 	github.com/fluxcd/helm-controller

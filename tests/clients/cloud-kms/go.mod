@@ -1,11 +1,11 @@
 module rempart.dev/clients/cloud-kms
 
-go 1.26.0
+go 1.27.5
 
 require (
 	github.com/google/uuid v1.6.0
 	github.com/ovh/okms-sdk-go v0.5.1
-	github.com/scaleway/scaleway-sdk-go v1.44.0
+	github.com/scaleway/scaleway-sdk-go v1.45.0
 )
 
 require (

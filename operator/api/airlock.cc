@@ -77,7 +77,7 @@ const TextRule kKeyRule{[](std::string_view text) { return !text.empty(); }, "a 
 
 template <class T>
 void RefuseTwice(const std::vector<T>& known, const std::string& name, const Field& at, SpecReader& reader) {
-  if (std::ranges::find(known, name, &T::name) != known.end())
+  if (std::ranges::contains(known, name, &T::name))
     reader.Refuse(at["name"], fmt::format("\"{}\" is listed twice: remove or rename one", name));
 }
 

@@ -183,9 +183,7 @@ std::string_view ToString(KeyOperation operation) {
   return known == kOperations.end() ? std::string_view() : known->first;
 }
 
-bool TenantKey::IsFor(KeyOperation operation) const {
-  return std::ranges::find(operations, operation) != operations.end();
-}
+bool TenantKey::IsFor(KeyOperation operation) const { return std::ranges::contains(operations, operation); }
 
 bool TenantKey::AllowsWorkload(std::string_view workload) const {
   return !workload.empty() && std::ranges::any_of(allow, [&](const Allowed& a) { return a.workload == workload; });

@@ -141,7 +141,7 @@ std::vector<Doubt> AllDoubts(const Context& in) {
   std::vector<Doubt> all = in.locations.doubted_volumes;
   for (const auto& more :
        {in.locations.control_plane, WaivedDoubts(in, "placement"), KeyServiceDoubts(in), FindSuspectPods(in).doubts})
-    all.insert(all.end(), more.begin(), more.end());
+    all.append_range(more);
   return all;
 }
 

@@ -45,8 +45,7 @@ std::vector<api::AcceptedFinding> EndingAcceptances(const Context& in) {
                 [&](const auto& one) { return one.until <= in.now || one.until >= in.now + kAcceptanceWarning; });
   if (ending.empty()) return ending;  // classifying all bindings is slow
   AccessFindings findings;
-  for (const auto& [check, its] : AcceptableFindings(in.region))
-    findings.insert(findings.end(), its.begin(), its.end());
+  for (const auto& [check, its] : AcceptableFindings(in.region)) findings.append_range(its);
   std::erase_if(ending, [&](const api::AcceptedFinding& exception) {
     return std::ranges::none_of(findings, [&](const AccessFinding& one) { return Accepts(exception, one, in.region); });
   });

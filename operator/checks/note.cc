@@ -152,8 +152,7 @@ std::string DescribeReleasedDigests(const Context& in) {
 
 std::string DescribeUnsignedRepositories(const Context& in) {
   Texts all;
-  for (const AirlockFacts* airlock : in.region.airlocks)
-    all.insert(all.end(), airlock->unsigned_repositories.begin(), airlock->unsigned_repositories.end());
+  for (const AirlockFacts* airlock : in.region.airlocks) all.append_range(airlock->unsigned_repositories);
   return ListSentence(in, "Repositories that an Airlock accepts without a signature: {}.",
                       "Dépôts qu'un Airlock accepte sans signature : {}.", all);
 }

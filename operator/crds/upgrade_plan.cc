@@ -32,7 +32,7 @@ std::optional<std::string> FirstMissingInSchema(SchemaPair root) {
     if (KeepsUnknownFields(*from) && !KeepsUnknownFields(*in)) return path + ".*";
     if (const Json& allowed = ValueAt(*in, {"enum"}); allowed.is_array())
       for (const Json& value : ValueAt(*from, {"enum"}))
-        if (std::ranges::find(allowed, value) == allowed.end()) return fmt::format("{}={}", path, value.dump());
+        if (!std::ranges::contains(allowed, value)) return fmt::format("{}={}", path, value.dump());
     for (const auto& [name, field] : ValueAt(*from, {"properties"}).items()) {
       const Json& other = ValueAt(*in, {"properties", name.c_str()});
       if (!other.is_null() || !KeepsUnknownFields(*in))

@@ -251,7 +251,7 @@ Result<Session> KeyService::Login(const std::string& jwt, const std::string& rol
 
 Status KeyService::Recognize(const Caller& caller, std::string_view operation) {
   if (const auto session = parts_.sessions.Find(caller.token, caller.peer); session && *session) return {};
-  const bool known = std::ranges::find(kOperations, operation) != kOperations.end();
+  const bool known = std::ranges::contains(kOperations, operation);
   RequestContext context(*this, caller, known ? operation : "lookup");
   return Authenticate(context);
 }

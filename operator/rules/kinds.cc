@@ -235,7 +235,7 @@ const Kind* FindKind(std::string_view group, std::string_view kind) {
 std::vector<Gate> GatesOf(const Kind& kind) {
   std::vector<Gate> gates;
   for (const auto& [gate, subresources] : kind.seen)
-    if (std::ranges::find(subresources, "") != subresources.end()) gates.push_back(gate);
+    if (std::ranges::contains(subresources, "")) gates.push_back(gate);
   return gates;
 }
 

@@ -27,7 +27,7 @@ std::map<std::string, Item> FieldsReadBy(const Expr& expr) {
     if (root->op == Op::kVariable && root->text == "object")
       fields.emplace(ToCel({node}), Item{{node}});
     else
-      todo.insert(todo.end(), root->of.begin(), root->of.end());
+      todo.append_range(root->of);
   }
   return fields;
 }

@@ -20,7 +20,7 @@ Json ParametersOf(const api::SovereignRegion& region, const std::vector<std::str
     released = region.rules.images->released;
     if (region.rules.images->require_release) {
       if (released.empty()) released.emplace_back(kNoImagesDigest);
-      released.insert(released.end(), released_by_airlocks.begin(), released_by_airlocks.end());
+      released.append_range(released_by_airlocks);
     }
   }
   Json spec = {{"nodes", AsParameterSet(qualified_nodes)},

@@ -26,7 +26,7 @@ Bool IsAtRegionLocation(const Item& labels, const api::SovereignRegion& region, 
   RuleContext::Places places;
   for (const api::Location& location : region.locations) {
     places.regions.push_back(location.region);
-    places.zones.insert(places.zones.end(), location.zones.begin(), location.zones.end());
+    places.zones.append_range(location.zones);
   }
   if (region.locations.empty()) {
     if (!context.places) return Truth(true);

@@ -56,11 +56,6 @@ bool IsTrue(const Json& value) { return value.is_boolean() && value.get<bool>();
 bool IsFalse(const Json& value) { return value.is_boolean() && !value.get<bool>(); }
 bool IsZero(const Json& value) { return value.is_number_integer() && value.get<std::int64_t>() == 0; }
 
-template <std::size_t N>
-bool IsOneOf(std::string_view text, const std::array<std::string_view, N>& known) {
-  return std::ranges::find(known, text) != known.end();
-}
-
 class PodSecurityEvaluator {
  public:
   PodSecurityEvaluator(PodSecurity level, api::RegionRules::Language language, const Json& pod, int minor)
@@ -177,7 +172,7 @@ class PodSecurityEvaluator {
         Refuse(fmt::format("{}.{}.type", field, profile), type, kProfile);
     }
     const Json& selinux = ValueAt(context, {"seLinuxOptions"});
-    if (const auto type = TextView(ValueAt(selinux, {"type"})); !IsOneOf(type, kSeLinuxTypes))
+    if (const auto type = TextView(ValueAt(selinux, {"type"})); !std::ranges::contains(kSeLinuxTypes, type))
       Refuse(field + ".seLinuxOptions.type", type, kTakeItOut);
     for (const char* name : {"user", "role"})
       if (const auto text = TextView(ValueAt(selinux, {name})); !text.empty())
@@ -214,14 +209,13 @@ class PodSecurityEvaluator {
 
   void Added(const std::string& field, const Json& added) {
     for (std::size_t i = 0; added.is_array() && i < added.size(); ++i)
-      if (const auto name = TextView(added[i]); !IsOneOf(name, kUsualCapabilities))
+      if (const auto name = TextView(added[i]); !std::ranges::contains(kUsualCapabilities, name))
         Refuse(fmt::format("{}.capabilities.add[{}]", field, i), name, kTakeItOut);
   }
 
   void Capabilities(const std::string& its, const Json& capabilities) {
     const Json &drop = ValueAt(capabilities, {"drop"}), &add = ValueAt(capabilities, {"add"});
-    if (!drop.is_array() || std::ranges::find(drop, Json("ALL")) == drop.end())
-      Refuse(its + "capabilities.drop", "", kDropAll);
+    if (!drop.is_array() || !std::ranges::contains(drop, Json("ALL"))) Refuse(its + "capabilities.drop", "", kDropAll);
     for (std::size_t i = 0; add.is_array() && i < add.size(); ++i)
       if (const auto name = TextView(add[i]); name != "NET_BIND_SERVICE")
         Refuse(fmt::format("{}capabilities.add[{}]", its, i), name, kTakeItOut);

@@ -104,7 +104,7 @@ Policy PolicyOf(const GateRequests& requests, const std::vector<const Rule*>& ru
   for (const Rule* rule : rules) {
     waived.emplace_back(*rule).holds = rule->holds || IsExcepted(*rule, rule->exceptions);
     pointers.push_back(&waived.back());
-    exceptions.insert(exceptions.end(), rule->exceptions.begin(), rule->exceptions.end());
+    exceptions.append_range(rule->exceptions);
   }
   const bool with_parameters = std::ranges::any_of(rules, [](const Rule* rule) { return Uses(rule->holds, "params"); });
   const kube::Resource& parameters =

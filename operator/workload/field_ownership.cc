@@ -19,11 +19,6 @@ namespace {
 
 using Path = std::span<const std::string>;
 
-template <std::size_t N>
-bool IsOneOf(std::string_view text, const std::array<std::string_view, N>& those) {
-  return std::ranges::find(those, text) != those.end();
-}
-
 // `path` is relative to the pod template.
 bool IsLeftInTemplate(Path path) {
   constexpr std::array<std::string_view, 2> kContainers = {"f:containers", "f:initContainers"};
@@ -32,7 +27,8 @@ bool IsLeftInTemplate(Path path) {
   if (!path.empty() && path[0] == "f:metadata") return true;
   if (path.size() < 2 || path[0] != "f:spec") return false;
   if (path.size() == 2) return path[1] == "f:terminationGracePeriodSeconds";
-  return path.size() == 4 && IsOneOf(path[1], kContainers) && IsOneOf(path[3], kOfContainers);
+  return path.size() == 4 && std::ranges::contains(kContainers, path[1]) &&
+         std::ranges::contains(kOfContainers, path[3]);
 }
 
 // One element of a field path: a member, or a list item by name or index.
@@ -170,7 +166,7 @@ bool StaysAtAdoption(Path path) {
       "f:selector",       "f:replicas",    "f:serviceName",    "f:volumeClaimTemplates", "f:podManagementPolicy",
       "f:completionMode", "f:completions", "f:manualSelector",
   };
-  return path.size() == 2 && path[0] == "f:spec" && IsOneOf(path[1], kStay);
+  return path.size() == 2 && path[0] == "f:spec" && std::ranges::contains(kStay, path[1]);
 }
 
 std::string DescribeRevertedFields(const Json& before, const Json& after, api::Language language) {

@@ -94,7 +94,7 @@ class ClientWithHeaders final : public http::Client {
 
  private:
   http::Request With(http::Request request) const {
-    request.headers.insert(request.headers.end(), headers_.begin(), headers_.end());
+    request.headers.append_range(headers_);
     return request;
   }
   const std::unique_ptr<http::Client> client_;

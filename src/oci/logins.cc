@@ -101,7 +101,7 @@ Result<std::vector<Login>> FindLogins(std::string_view config, std::string_view 
   for (const auto& [key, entry] : SelectEntries(*entries, host, repository)) {
     auto login = DecodeEntry(*entry);
     malformed = malformed || !login;
-    if (!login || *login == Login{} || std::ranges::find(logins, *login) != logins.end()) continue;
+    if (!login || *login == Login{} || std::ranges::contains(logins, *login)) continue;
     logins.push_back(*std::move(login));
     if (logins.size() == kMaxLogins) break;
   }

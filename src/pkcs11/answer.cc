@@ -157,7 +157,7 @@ std::unexpected<Failure> RefusedStorage(std::string_view function, CK_RV value) 
 std::unexpected<Failure> RefusedMechanism(std::string_view function, CK_RV value, std::string_view what) {
   constexpr std::array<CK_RV, 4> kLacking{CKR_MECHANISM_INVALID, CKR_MECHANISM_PARAM_INVALID, CKR_KEY_SIZE_RANGE,
                                           CKR_FUNCTION_NOT_SUPPORTED};
-  if (std::ranges::find(kLacking, value) == kLacking.end()) return Refused(function, value);
+  if (!std::ranges::contains(kLacking, value)) return Refused(function, value);
   Error error = Error::Invalid(fmt::format("the HSM does not support {}: {} returned {}", what, function, Name(value)));
   error.reason = kUnsupported;
   return std::unexpected(Failure{std::move(error), Standing::kSound, value});

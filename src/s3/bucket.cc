@@ -159,7 +159,7 @@ class CurlBucket final : public Bucket {
              const std::vector<std::string>& checksum_headers, const std::stop_token& stop) const {
     Request request = RequestFor(key, content, digests.sha256_hex);
     request.upload = &content;
-    request.headers.insert(request.headers.end(), checksum_headers.begin(), checksum_headers.end());
+    request.headers.append_range(checksum_headers);
     request.headers.push_back(fmt::format("{}: {}", kSha256Metadata, digests.sha256_hex));
     request.headers.emplace_back("If-None-Match: *");
     auto sent = Send(key, request, stop);

@@ -65,8 +65,7 @@ std::string_view NameOf(Coverage coverage) {
 bool MatchesSubject(const std::vector<std::string>& subjects, const AuditEvent& event) {
   return std::ranges::any_of(subjects, [&](std::string_view subject) {
     const std::string_view name = subject.substr(subject.find(':') + 1);
-    return subject.starts_with("user:") ? name == event.user
-                                        : std::ranges::find(event.groups, name) != event.groups.end();
+    return subject.starts_with("user:") ? name == event.user : std::ranges::contains(event.groups, name);
   });
 }
 

@@ -13,7 +13,7 @@ bool IsKubeletMetricsPath(std::string_view path) {
   constexpr std::array<std::string_view, 7> kPaths = {"/metrics",        "/metrics/cadvisor", "/metrics/resource",
                                                       "/metrics/probes", "/metrics/slis",     "/stats/summary",
                                                       "/healthz"};
-  return std::ranges::find(kPaths, path) != kPaths.end();
+  return std::ranges::contains(kPaths, path);
 }
 
 Action GrantActionOf(const AuditEvent& event) {
@@ -30,7 +30,7 @@ Action GrantActionOf(const AuditEvent& event) {
 bool IsNamespacedKubeletEndpoint(std::string_view endpoint) {
   constexpr std::array<std::string_view, 6> kEndpoints = {"/containerLogs", "/exec", "/attach",
                                                           "/portForward",   "/run",  "/checkpoint"};
-  return std::ranges::find(kEndpoints, endpoint) != kEndpoints.end();
+  return std::ranges::contains(kEndpoints, endpoint);
 }
 
 }  // namespace

@@ -120,7 +120,7 @@ Review ReviewAccess(RbacObjects objects) {
         valid ? known.find({cluster_role ? std::string_view() : binding.ns, binding.role_name}) : known.end();
     if (found == known.end()) {
       const std::string_view list = cluster_role ? "clusterroles" : "roles";
-      const bool unread = std::ranges::find(review.unread, list, &UnreadList::resource) != review.unread.end();
+      const bool unread = std::ranges::contains(review.unread, list, &UnreadList::resource);
       review.grants.push_back({std::move(binding), unread ? RoleState::kUnread : RoleState::kMissing});
       continue;
     }

@@ -27,7 +27,7 @@ void AddSubcomponents(kube::View list, VexProduct& product) {
   if (list.exists() && !list.IsArray()) product.subcomponents.emplace_back();
   list.ForEachElement([&](kube::View one) {
     const auto ids = IdsOfComponent(one);
-    product.subcomponents.insert(product.subcomponents.end(), ids.begin(), ids.end());
+    product.subcomponents.append_range(ids);
     // A subcomponent without a usable ID must not widen the statement to the whole product.
     if (ids.empty()) product.subcomponents.emplace_back();
   });
@@ -104,7 +104,7 @@ void VexIndex::AddAliases(std::vector<std::string>& ids) const {
     for (auto [it, end] = by_vulnerability_.equal_range(id); it != end; ++it)
       if (it->second->dismisses) aliases.insert(it->second->vulnerabilities.begin(), it->second->vulnerabilities.end());
   for (const std::string& id : ids) aliases.erase(id);
-  ids.insert(ids.end(), aliases.begin(), aliases.end());
+  ids.append_range(aliases);
 }
 
 VexVerdict VexIndex::Find(const Finding& finding, const VexSubject& subject) const {

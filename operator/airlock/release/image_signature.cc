@@ -130,7 +130,7 @@ std::optional<Signed> ReadSimpleSigning(const SignatureLayer& layer, std::string
 }
 
 bool SpeaksOf(const Json& statement, std::string_view digest) {
-  if (std::ranges::find(kStatementTypes, MemberText(statement, "_type")) == kStatementTypes.end()) return false;
+  if (!std::ranges::contains(kStatementTypes, MemberText(statement, "_type"))) return false;
   if (MemberText(statement, "predicateType") != kSignPredicate) return false;
   const Json* subjects = FindMember(statement, "subject");
   if (subjects == nullptr || !subjects->is_array() || subjects->size() > kMaxSubjects) return false;

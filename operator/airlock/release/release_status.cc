@@ -294,7 +294,7 @@ Happened HappenedTo(const ReleaseFacts& facts, const Progress& before) {
   Happened happened{.attempt = release.attempt, .approved = facts.approval.enough};
   const State state = facts.progress.state;
   const auto is_one_of = [](State one, std::initializer_list<State> states) {
-    return std::ranges::find(states, one) != states.end();
+    return std::ranges::contains(states, one);
   };
   const bool may_run = release.Usable() && !release.meta.deleting && !release.aborted && !facts.outdated;
   happened.withdrawn = !may_run;
@@ -309,7 +309,7 @@ Happened HappenedTo(const ReleaseFacts& facts, const Progress& before) {
       is_one_of(state, {State::kPending, State::kRollingOut, State::kPaused}))
     happened.events.insert(api::NotifyEvent::kApprovalNeeded);
   if (is_one_of(state, {State::kRollingBack, State::kStopped}) && before.state != state && !release.aborted &&
-      std::ranges::find(facts.progress.waves, WaveState::kBroken, &WaveProgress::state) != facts.progress.waves.end())
+      std::ranges::contains(facts.progress.waves, WaveState::kBroken, &WaveProgress::state))
     happened.events.insert(api::NotifyEvent::kWaveBroken);
   if (state == State::kRolledOut && before.state != state) happened.events.insert(api::NotifyEvent::kRolledOut);
   return happened;

@@ -130,8 +130,7 @@ Result<Verification> VerifyRelease(const api::Release& release, const api::Airlo
     if (!note) return Fail(note.error());
     notes += *note;
     for (const std::string& name : *names) {
-      if (std::ranges::find(keys, name, &VerifyingKey::name) == keys.end())
-        signers += (signers.empty() ? "" : ", ") + name;
+      if (!std::ranges::contains(keys, name, &VerifyingKey::name)) signers += (signers.empty() ? "" : ", ") + name;
       keys.push_back({image.name, name, std::ranges::find(signatories, name, &api::Signatory::name)->identity.id()});
     }
   }

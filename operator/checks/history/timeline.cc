@@ -118,9 +118,8 @@ class TimelineBuilder {
     for (const checks::Check& check : checks::AllChecks()) {
       if (!IsShown(check.id)) continue;
       std::vector<Layer>& layers = layers_[std::string(check.id)];
-      layers.insert(layers.end(), everywhere_.begin(), everywhere_.end());
-      if (check.rules == checks::Check::Rules::kAudited)
-        layers.insert(layers.end(), unaudited_.begin(), unaudited_.end());
+      layers.append_range(everywhere_);
+      if (check.rules == checks::Check::Rules::kAudited) layers.append_range(unaudited_);
       AddPeriods(std::string(check.id), layers);
     }
     std::ranges::stable_sort(timeline_.events, std::greater<>(), &Event::start);

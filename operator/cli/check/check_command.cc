@@ -179,7 +179,7 @@ CLI::App* AddCheckCommand(CLI::App& app, CheckArguments& arguments) {
 CommandResult Check(const CheckArguments& arguments, const CheckDeps& deps) {
   CheckInput input;
   input.paths = arguments.files;
-  input.paths.insert(input.paths.end(), arguments.paths.begin(), arguments.paths.end());
+  input.paths.append_range(arguments.paths);
   if (input.paths.empty()) return Unusable("nothing to check: name files, directories, or - for standard input");
   const auto format = ParseCheckFormat(arguments.format);
   if (!format) return Unusable("-o " + arguments.format + ": expected table, wide, json, sarif, junit or github");

@@ -232,7 +232,7 @@ class Deployer {
       if (!file) return Fail(file.error());
       words.push_back("--values=" + *file);
     }
-    words.insert(words.end(), values.flags.begin(), values.flags.end());
+    words.append_range(values.flags);
     AddSetFlags(*images, words);
     if (arguments_.dry_run) words.emplace_back("--dry-run=server");
     return words;

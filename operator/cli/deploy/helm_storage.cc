@@ -25,7 +25,7 @@ Result<std::vector<Json>> ReadHelmManifest(std::string text) {
 }  // namespace
 
 HelmWords HelmStorage::Command(HelmWords words) const {
-  words.insert(words.end(), flags_.begin(), flags_.end());
+  words.append_range(flags_);
   return words;
 }
 

@@ -177,7 +177,7 @@ bool Impact::Evicts() const { return target_.region->on_loss == api::SovereignRe
 std::vector<std::string> Impact::Risks() const {
   std::vector<std::string> risks;
   if (edit_ != nullptr) risks = RisksOfEdit(edit_->before, target_);
-  risks.insert(risks.end(), added_risks_.begin(), added_risks_.end());
+  risks.append_range(added_risks_);
   if (setup_.qualified_nodes.empty()) risks.emplace_back("The region has no qualified node: no pod could start.");
   for (const std::string& workload : without_node_ | std::views::take(kMaxWithoutNode))
     risks.push_back(workload +

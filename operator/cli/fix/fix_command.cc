@@ -177,7 +177,7 @@ CLI::App* AddFixCommand(CLI::App& app, FixArguments& arguments) {
 
 CommandResult Fix(const FixArguments& arguments, const FixDeps& deps) {
   std::vector<std::string> paths = arguments.files;
-  paths.insert(paths.end(), arguments.paths.begin(), arguments.paths.end());
+  paths.append_range(arguments.paths);
   if (paths.empty()) paths = {"-"};
   if (arguments.in_place && std::ranges::count(paths, "-") > 0)
     return Unusable("--in-place cannot edit standard input: name files");

@@ -229,7 +229,7 @@ CLI::App* AddWithManifests(CLI::App& images, const char* name, const char* descr
 
 Result<ImageUsers> ReadImages(const ManifestPaths& input, CommandContext& context, const std::string& lock_file = "") {
   std::vector<std::string> paths = input.files;
-  paths.insert(paths.end(), input.paths.begin(), input.paths.end());
+  paths.append_range(input.paths);
   if (paths.empty()) paths = {"-"};
   InputSources sources = InputSourcesOf(context);
   sources.skipped = {lock_file};

@@ -99,8 +99,7 @@ Result<Setup> SetupOfFlags(const InitArguments& arguments, const CommandContext&
     return Fail(Error::Invalid("--country: use a two-letter code of ISO 3166-1, like FR"));
   Setup setup{.region = arguments.name, .keys = arguments.keys};
   for (const std::string& registry : arguments.registries)
-    if (std::string plain = WithoutScheme(registry);
-        std::ranges::find(setup.registries, plain) == setup.registries.end())
+    if (std::string plain = WithoutScheme(registry); !std::ranges::contains(setup.registries, plain))
       setup.registries.push_back(std::move(plain));
   if (!arguments.image.empty()) {
     const std::string image = WithoutScheme(arguments.image);

@@ -106,7 +106,7 @@ std::string ImagesText(const Setup& setup, const ClusterInventory& inventory) {
              : "images:\n  # In use today. Remove each one that is not hosted in the region.\n  registries:\n";
   for (const std::string& registry : setup.registries) text += fmt::format("  - {}\n", Value(registry));
   for (const auto& [registry, containers] : used)
-    if (std::ranges::find(setup.registries, registry) == setup.registries.end())
+    if (!std::ranges::contains(setup.registries, registry))
       text += fmt::format("  {}- {}  # containers that use it: {}\n", stated ? "# " : "", Value(registry), containers);
   std::vector<std::string> allowed = setup.registries;
   if (!stated) std::ranges::copy(std::views::keys(used), std::back_inserter(allowed));

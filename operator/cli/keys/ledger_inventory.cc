@@ -254,7 +254,7 @@ class InventoryTaker {
 
   bool IsRead(const std::string& path) const {
     const auto has = [&](const std::vector<keys::LedgerCopy>& copies) {
-      return std::ranges::find(copies, path, &keys::LedgerCopy::name) != copies.end();
+      return std::ranges::contains(copies, path, &keys::LedgerCopy::name);
     };
     return has(inventory_.copies) || std::ranges::any_of(inventory_.former, has, &FormerLedger::copies);
   }
@@ -305,7 +305,7 @@ Result<LedgerInventory> ListLedgerInputs(const std::vector<std::string>& given, 
     if (auto added = taker.Add(path); !added) return Fail(std::move(added).error());
   }
   LedgerInventory inventory = std::move(taker).Take();
-  if (std::ranges::find(given, "-") == given.end()) return inventory;
+  if (!std::ranges::contains(given, "-")) return inventory;
   inventory.copies.push_back(
       {"standard input",
        [read = standard_input, used = std::make_shared<std::atomic<bool>>(false)]() -> Result<keys::ReadSome> {

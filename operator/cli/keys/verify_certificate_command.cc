@@ -77,7 +77,7 @@ CommandResult RunVerifyCertificateCommand(const VerifyCertificateArguments& argu
   const auto text = ReadCertificateFile(arguments.file);
   if (!text) return Unusable(text.error().message);
   std::optional<std::vector<keys::LedgerCopy>> ledger;
-  if (std::ranges::find(arguments.ledger, "-") != arguments.ledger.end())
+  if (std::ranges::contains(arguments.ledger, "-"))
     return Unusable("--ledger: give files or a folder, because the ledger is read twice");
   if (!arguments.ledger.empty()) {
     auto copies = FindLedgerCopies(arguments.ledger, {});

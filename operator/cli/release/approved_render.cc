@@ -75,7 +75,7 @@ ApprovedRender FindApprovedRender(const api::Release& release, const api::Airloc
     assumed.settings.values.resize(sources.now.values.size() - sources.files.size());
   }
   const std::vector<std::string>& files = sources.earlier_files.empty() ? sources.files : sources.earlier_files;
-  assumed.settings.values.insert(assumed.settings.values.end(), files.begin(), files.end());
+  assumed.settings.values.append_range(files);
 
   const std::vector<Json> reviews = SignedReviews(release, airlock, approvals);
   if (reviews.empty()) {

@@ -155,7 +155,7 @@ class ChartReviewer {
   RenderSettings SettingsWith(const std::vector<std::string>& files) const {
     RenderSettings settings;
     if (!terms_.values.empty()) settings.values.push_back(terms_.values);
-    settings.values.insert(settings.values.end(), files.begin(), files.end());
+    settings.values.append_range(files);
     if (!region_) return settings;
     settings.api_versions = region_->api_versions;
     settings.kube_version = region_->kube_version;

@@ -48,7 +48,7 @@ Result<Json> ReadAdminParameters(std::string_view line, const std::vector<std::s
   auto json = ParseJson(line.empty() ? "{}" : line, {.max_bytes = kMaxAdminParameters, .max_depth = 2});
   if (!json || !json->is_object()) return Fail(Error::Invalid("the body's second line must be a JSON object"));
   for (const auto& [name, value] : json->items()) {
-    if (std::ranges::find(known, name) == known.end())
+    if (!std::ranges::contains(known, name))
       return Fail(Error::Invalid("unknown parameter " + Printable(name, 64) + ": use the plugin of this release"));
     const bool is_count = name == "size" || name == "offset";
     const bool fits = is_count ? value.is_number_unsigned() && value.get<std::uint64_t>() <= INT64_MAX / 2

@@ -200,7 +200,7 @@ BackupReport BackupService::Examine(std::string_view bytes, const TokenBackup& b
     std::ranges::copy(opened.problems, std::back_inserter(report.missing));
   // In a new cluster, no TenantKey shows what is needed yet.
   for (const std::string& text : backup.missing | std::views::take(kMaxReportedFromBackup)) {
-    if (std::ranges::find(report.missing, text) == report.missing.end())
+    if (!std::ranges::contains(report.missing, text))
       report.missing.push_back(Printable(text, 400) + " (already missing at backup time)");
   }
   return report;
@@ -265,8 +265,7 @@ Status BackupService::NoteDestroyed(std::string_view labels) {
 Result<std::string> BackupService::ReadReplaced(const std::string& name) const {
   const auto names = ListReplacedTokens(options_.state_dir);
   if (!names) return Fail(names.error());
-  if (std::ranges::find(*names, name) == names->end())
-    return Fail(Error::Invalid("path: give a replaced token, as listed"));
+  if (!std::ranges::contains(*names, name)) return Fail(Error::Invalid("path: give a replaced token, as listed"));
   return ReadFile(options_.state_dir + "/" + name, kMaxBackupBytes);
 }
 

@@ -80,7 +80,7 @@ Status ReplaceToken(const std::string& state_dir, const std::string& token_folde
   auto replaced = FindTokenFolders(token_folder, backup.label);
   if (!replaced) return Fail(std::move(replaced).error());
   std::error_code ignored;
-  if (std::filesystem::exists(target, ignored) && std::ranges::find(*replaced, backup.folder) == replaced->end())
+  if (std::filesystem::exists(target, ignored) && !std::ranges::contains(*replaced, backup.folder))
     replaced->push_back(backup.folder);  // the same token, with a damaged description
 
   if (Status written = WriteTokenContent(fresh, backup.files); !written) return written;

@@ -59,7 +59,7 @@ Status CheckUnseenKeys(const NodeFacts& facts) {
   const std::vector<Version> versions = ReadVersions(facts.token, facts.state.known);
   std::vector<std::string> unknown;
   for (const KeyId& id : facts.refused)
-    if (std::ranges::find(versions, id, &Version::id) == versions.end()) unknown.push_back(id.text());
+    if (!std::ranges::contains(versions, id, &Version::id)) unknown.push_back(id.text());
   if (!unknown.empty()) {
     return Fail(Error::Conflict("the token lacks " + ListOf(unknown) +
                                 ", which an API server has requested. Copy the HSM token from the node or backup that "
@@ -228,7 +228,7 @@ Status CheckToken(const Labels& token, const Labels& known, const std::optional<
   Status right = CheckKnownLabels(token, known);
   if (!expected || (!right && right.error().reason != kNotInitialized)) return right;
   const std::vector<Version> found = ReadVersions(token, {});
-  if (std::ranges::find(found, *expected, &Version::id) != found.end()) return right;
+  if (std::ranges::contains(found, *expected, &Version::id)) return right;
   return TokenProblem(kWrongToken, "the token lacks the cluster's key " + expected->text() +
                                        " (REMPART_KMS_EXPECT_KEY): connect or copy the token that has it");
 }
@@ -237,7 +237,7 @@ std::vector<Version> AllVersions(const NodeFacts& facts) {
   Labels known = facts.state.known;
   for (const KeyId& id : facts.refused) known.insert(Label{.id = id}.text());
   for (const int number : SkippedNumbers(ReadVersions(facts.token, facts.state.known))) {
-    const bool named = std::ranges::find(facts.refused, number, &KeyId::version) != facts.refused.end();
+    const bool named = std::ranges::contains(facts.refused, number, &KeyId::version);
     if (!named) known.insert(Label{.id = {number, kUnknownRandom}}.text());
   }
   return ReadVersions(facts.token, known);

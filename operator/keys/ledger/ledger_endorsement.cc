@@ -55,8 +55,7 @@ std::vector<crypto::PublicKey> WithEndorsedKeys(std::span<const crypto::PublicKe
       const Json statement = ParseJson(envelope.payload, {.unique_keys = true}).value_or(Json());
       if (MemberText(statement, "predicateType") != kEndorsementPredicate) continue;
       auto key = crypto::PublicKey::FromPem(TextView(ValueAt(statement, {"predicate", "publicKey"})));
-      if (key && std::ranges::find(keys, key->id(), &crypto::PublicKey::id) == keys.end())
-        keys.push_back(*std::move(key));
+      if (key && !std::ranges::contains(keys, key->id(), &crypto::PublicKey::id)) keys.push_back(*std::move(key));
     }
   }
   return keys;
@@ -78,7 +77,7 @@ Status AddEndorsements(const std::string& state_dir, const Json& endorsements) {
   const std::size_t before = all.size();
   for (const Json& one : endorsements) {
     const auto envelope = DecodeEndorsement(one);
-    if (!envelope || std::ranges::find(all, identity(one), identity) != all.end()) continue;
+    if (!envelope || std::ranges::contains(all, identity(one), identity)) continue;
     if (all.size() >= kMaxEndorsements) {
       log::Warn("the ledger's key has changed too often to be endorsed; give auditors the current ledger.pub.pem");
       break;

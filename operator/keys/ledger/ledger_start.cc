@@ -102,7 +102,7 @@ class Starter {
   Status Replace(Error refusal, bool restored) {
     const auto former = NameOfRefused(refusal);
     if (!former) return Fail(former.error());
-    if (!restored && std::ranges::find(start_.new_ledger, *former) == start_.new_ledger.end()) {
+    if (!restored && !std::ranges::contains(start_.new_ledger, *former)) {
       if (start_.refusal != nullptr) *start_.refusal = {*former, refusal.message};
       refusal.message = DescribeRefusal({*former, refusal.message}, "chart value keys.ledger.startNewAfter");
       return Fail(std::move(refusal));

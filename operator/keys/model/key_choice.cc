@@ -71,7 +71,7 @@ bool AlsoUses(const api::TenantKey& key, const KeyVersions& stored_key, const Re
   if (decision != nullptr && !decision->former) return false;
   if (decision == nullptr || decision->ns.empty() || decision->name.empty())
     return stored_key.granted_to.contains(key.meta.uid);
-  return std::ranges::find(decision->other_key_uids, stored_key.id) != decision->other_key_uids.end();
+  return std::ranges::contains(decision->other_key_uids, stored_key.id);
 }
 
 }  // namespace
@@ -89,7 +89,7 @@ std::vector<KeyVersionsPtr> KeysOfLastUser(const std::vector<KeyVersionsPtr>& st
   if (stored_keys.empty()) return {};
   const KeyVersions& newest = *stored_keys.back();
   std::vector<std::string> users{newest.id};
-  users.insert(users.end(), newest.granted_to.begin(), newest.granted_to.end());
+  users.append_range(newest.granted_to);
   std::vector<KeyVersionsPtr> most;
   for (const std::string& user : users) {
     std::vector<KeyVersionsPtr> used;

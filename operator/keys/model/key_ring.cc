@@ -143,8 +143,7 @@ void KeyRing::ApplyGrants(KeyVersionsPtr& stored_key) const {
 
 Status KeyRing::Grant(const kube::ObjectKey& name, const std::string& uid, const std::vector<KeyVersionsPtr>& used) {
   for (const KeyVersionsPtr& stored_key : KeysNamed(name)) {
-    const bool wanted =
-        stored_key->id != uid && std::ranges::find(used, stored_key->id, &KeyVersions::id) != used.end();
+    const bool wanted = stored_key->id != uid && std::ranges::contains(used, stored_key->id, &KeyVersions::id);
     const std::string label = GrantPrefix() + stored_key->id + "/" + uid;
     const bool stored = stored_key->granted_to.contains(uid);
     // A former store may be removed, so the current one needs the marker too.

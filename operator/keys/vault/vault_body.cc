@@ -51,8 +51,8 @@ Result<bool> VaultFields::Flag(std::string_view name, bool otherwise) const {
   if (member == nullptr || (member->kind == Kind::kText && member->text.empty())) return otherwise;
   constexpr std::array<std::string_view, 4> kYes = {"true", "1", "True", "TRUE"};
   constexpr std::array<std::string_view, 4> kNo = {"false", "0", "False", "FALSE"};
-  if (std::ranges::find(kYes, member->text) != kYes.end()) return true;
-  if (std::ranges::find(kNo, member->text) != kNo.end()) return false;
+  if (std::ranges::contains(kYes, member->text)) return true;
+  if (std::ranges::contains(kNo, member->text)) return false;
   return Fail(WrongKind(name, "true or false"));
 }
 

@@ -131,8 +131,7 @@ std::string ObjectionTo(VaultCall call, const VaultFields::Member& member, Place
     case Treatment::kKeyName:
       return member.text == key ? "" : "differs from the key's name in the path: remove it";
     case Treatment::kRefused:
-      if (!member.text.empty() && std::ranges::find(parameter->accepted, member.text) != parameter->accepted.end())
-        return "";
+      if (!member.text.empty() && std::ranges::contains(parameter->accepted, member.text)) return "";
       return "is not supported: " + std::string(parameter->advice);
     case Treatment::kBoth:
     case Treatment::kClients:

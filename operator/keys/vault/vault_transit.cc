@@ -100,7 +100,7 @@ Result<std::int64_t> ReadRandomCount(const VaultRoute& route, const VaultFields&
 }
 
 bool May(const KeyDescription& key, std::string_view operation) {
-  return std::ranges::find(key.operations, operation) != key.operations.end();
+  return std::ranges::contains(key.operations, operation);
 }
 
 void WriteKey(VaultObject& data, const KeyDescription& key) {

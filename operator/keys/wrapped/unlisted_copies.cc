@@ -24,7 +24,7 @@ UnlistedCopies::UnlistedCopies(std::string parent, const std::vector<std::string
 std::vector<WrappedKey> UnlistedCopies::Keys() const {
   const MutexLock lock(mutex_);
   std::vector<WrappedKey> all;
-  for (const auto& [folder, keys] : by_folder_) all.insert(all.end(), keys.begin(), keys.end());
+  for (const auto& [folder, keys] : by_folder_) all.append_range(keys);
   return all;
 }
 

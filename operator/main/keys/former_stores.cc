@@ -136,7 +136,7 @@ Result<keys::TokenPtr> OpenInChild(const TokenAddress& address, const std::strin
                                    std::to_string(std::to_underlying(options.iv)),
                                    std::to_string(options.pin_retry),
                                    address.set_first_pin ? "set" : ""};
-  command.insert(command.end(), address.pin_files.begin(), address.pin_files.end());
+  command.append_range(address.pin_files);
   return pkcs11::OpenTokenProcess(std::move(command), options.deadline);
 }
 

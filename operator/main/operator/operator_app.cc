@@ -145,7 +145,7 @@ class OperatorApp {
     const auto extend = [this](const perimeter::RegionObservation& observed, perimeter::RegionPlan& plan) {
       checks::CheckPlan checked = checks_.Plan(observed, std::move(plan.status_patch));
       plan.status_patch = std::move(checked.status_patch);
-      plan.events.insert(plan.events.end(), checked.events.begin(), checked.events.end());
+      plan.events.append_range(checked.events);
       plan.look_again = std::min(plan.look_again.value_or(Duration::max()), checked.requeue_after);
     };
     nodes_.regions().Extend({extend, [this](const std::string& region) { checks_.Forget(region); }});

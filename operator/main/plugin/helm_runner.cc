@@ -27,7 +27,7 @@ Result<std::string> RunHelmIn(const std::string& folder, const cli::HelmInput& i
                         .args = {"template"},
                         .env = {{"HOME", folder}, {"PATH", FromEnvironment("PATH").value_or("")}},
                         .install_hint = "install Helm 3.16 or newer"};
-  helm.args.insert(helm.args.end(), input.flags.begin(), input.flags.end());
+  helm.args.append_range(input.flags);
   Status written = WriteFile(folder + "/chart.tgz", input.archive);
   for (std::size_t i = 0; written && i < input.values.size(); ++i) {
     const std::string file = fmt::format("{}/values-{}.yaml", folder, i);

@@ -28,8 +28,7 @@ Result<crypto::DsseEnvelope> DecodeDocumentEnvelope(DocumentKind kind, std::stri
 }
 
 bool NamesKey(const crypto::DsseEnvelope& envelope, const crypto::NamedKey& key) {
-  return std::ranges::find(envelope.signatures, key.key.id(), &crypto::DsseSignature::key_id) !=
-         envelope.signatures.end();
+  return std::ranges::contains(envelope.signatures, key.key.id(), &crypto::DsseSignature::key_id);
 }
 
 void ExplainMissingSigner(const crypto::DsseEnvelope& envelope, const AuditorPolicy& policy,

@@ -64,7 +64,7 @@ std::vector<Cause> CausesOf(const CheckReport& report) {
       groups.push_back(group);
     }
     Cause& cause = causes[at->second];
-    if (!parts.found.empty() && std::ranges::find(cause.values, parts.found) == cause.values.end())
+    if (!parts.found.empty() && !std::ranges::contains(cause.values, parts.found))
       cause.values.push_back(std::move(parts.found));
     cause.findings.push_back(i);
   }

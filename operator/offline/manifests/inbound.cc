@@ -184,7 +184,7 @@ void InboundTraffic::Add(std::size_t object, const std::string& ns, const Json& 
       policies_.push_back({ns, name, plain ? selector : Json::object(), Json::array()});
   } else if (kind == "NetworkPolicy") {
     const Json& types = ValueAt(spec, {"policyTypes"});
-    if (types.empty() || std::ranges::find(types, Json("Ingress")) != types.end())
+    if (types.empty() || std::ranges::contains(types, Json("Ingress")))
       policies_.push_back({ns, name, ValueAt(spec, {"podSelector"}), ValueAt(spec, {"ingress"})});
   } else if (kind.ends_with("Route")) {
     ForEach(ValueAt(spec, {"rules"}), [&](const Json& rule) {
@@ -218,8 +218,7 @@ std::vector<Inbound> InboundTraffic::CutOff() const {
         const std::string protocol = TextOrEmpty(ValueAt(port, {"protocol"}));
         Inbound::Port its{protocol.empty() ? "TCP" : protocol, target.is_null() ? number : target};
         // To a policy, a port without a number is every port.
-        if (!its.port.is_null() && std::ranges::find(inbound.ports, its) == inbound.ports.end())
-          inbound.ports.push_back(std::move(its));
+        if (!its.port.is_null() && !std::ranges::contains(inbound.ports, its)) inbound.ports.push_back(std::move(its));
       });
     }
     if (!ApplyPolicies(inbound)) cut.push_back(std::move(inbound));

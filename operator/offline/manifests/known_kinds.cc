@@ -89,7 +89,7 @@ std::optional<std::string> Meant(std::string_view kind, const std::vector<std::s
 }
 
 const Group* GroupWithKind(std::string_view kind) {
-  const auto has = [&](const Group& group) { return std::ranges::find(group.kinds, kind) != group.kinds.end(); };
+  const auto has = [&](const Group& group) { return std::ranges::contains(group.kinds, kind); };
   const auto found = std::ranges::find_if(Groups(), has);
   return found == Groups().end() ? nullptr : &*found;
 }
@@ -132,7 +132,7 @@ std::string WhyNoKind(std::string_view api_version, std::string_view kind) {
       return fmt::format("there is no apiVersion {}: write v1, or a group and its version, like apps/v1",
                          Printable(api_version, kShownOfKind));
     }
-    if (std::ranges::find(known->kinds, kind) != known->kinds.end() || kind.ends_with("List")) return "";
+    if (std::ranges::contains(known->kinds, kind) || kind.ends_with("List")) return "";
     if (const auto* its = GroupWithKind(kind)) return no_kind(fmt::format(": {} is in {}", kind, its->version));
     if (const auto meant = Meant(kind, known->kinds)) return no_kind(": did you mean " + *meant + "?");
     return known->closed ? no_kind(fmt::format(": there are {}", fmt::join(known->kinds, ", "))) : "";
@@ -150,7 +150,7 @@ std::string WhyNoKind(std::string_view api_version, std::string_view kind) {
     return fmt::format("there is no API group {}{}", Printable(group, kShownOfKind), meant);
   }
   for (const Group& one : Groups()) {  // "networking.k8s.oi"
-    if (!one.name.contains('.') || std::ranges::find(one.kinds, kind) == one.kinds.end()) continue;
+    if (!one.name.contains('.') || !std::ranges::contains(one.kinds, kind)) continue;
     if (Nearest(std::string(group), {std::string(one.name)}) && group.substr(0, 4) == one.name.substr(0, 4))
       return fmt::format("there is no API group {}: did you mean {}?", Printable(group, kShownOfKind), one.version);
   }

@@ -137,8 +137,7 @@ class RegionJudge {
     std::ranges::copy_if(all_, std::back_inserter(of_placed_pods_),
                          [](const rules::Rule& rule) { return rule.id != rules::kSelectorRule; });
     for (const rules::Rule& rule : all_)
-      if (std::ranges::find(kOperators, rule.id, &Operators::rule) != kOperators.end())
-        of_operators_[rule.id].push_back(rule);
+      if (std::ranges::contains(kOperators, rule.id, &Operators::rule)) of_operators_[rule.id].push_back(rule);
   }
 
   // Whether a rule is there that a manifest alone can be judged by.

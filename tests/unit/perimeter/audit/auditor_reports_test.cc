@@ -23,7 +23,7 @@ using ::testing::Not;
 
 TEST_F(AuditorTest, ReportsThatAreNoLongerNeededGo) {
   server.reports["rempart-france-7"] = {{"metadata", {{"name", "rempart-france-7"}, {"namespace", "acme"}}}};
-  Look();
+  ASSERT_TRUE(Look());
   EXPECT_THAT(server.calls, Contains(HasSubstr("DELETE")));
   EXPECT_EQ(server.reports.size(), 1U);
 }
@@ -83,7 +83,7 @@ TEST_F(AuditorTest, OfTwoKindsOfReportsEitherMayBeMissing) {
 }
 
 TEST_F(AuditorTest, AsksFirstWhetherThereAreReports) {
-  Look();
+  ASSERT_TRUE(Look());
   ASSERT_GE(server.calls.size(), 2U);
   EXPECT_EQ(server.calls[0], "GET /apis/openreports.io/v1alpha1/reports");
   EXPECT_EQ(server.calls[1], "GET /apis/openreports.io/v1alpha1/clusterreports");

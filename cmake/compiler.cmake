@@ -33,6 +33,8 @@ block(PROPAGATE CXX_LIBRARY)
   endif()
 endblock()
 cmake_path(GET CXX_LIBRARY PARENT_PATH CMAKE_BUILD_RPATH)
+# The linker that comes with the GCC of hack/toolchain does not know where Debian's libraries find theirs.
+add_link_options(-Wl,-rpath-link,${CMAKE_SYSROOT}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})
 
 # The program loads the C++ library from lib/NAME beside its bin/, here as in its Debian package. So it needs no GCC where it runs.
 function(bundle_cxx_library name)

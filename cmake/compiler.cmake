@@ -32,13 +32,15 @@ block(PROPAGATE CXX_LIBRARY)
     add_link_options(--gcc-install-dir=${folder})
   endif()
 endblock()
-cmake_path(GET CXX_LIBRARY PARENT_PATH CMAKE_BUILD_RPATH)
+cmake_path(GET CXX_LIBRARY PARENT_PATH CMAKE_INSTALL_RPATH)
+set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)  # else CMake adds folders of its own choice, and the working directory
+set(CMAKE_SYSTEM_PREFIX_PATH /usr/local /usr /)  # not CMake's own folder, where conda-forge puts another OpenSSL and curl
 # The linker that comes with the GCC of hack/toolchain does not know where Debian's libraries find theirs.
 add_link_options(-Wl,-rpath-link,${CMAKE_SYSROOT}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})
 
 # The program loads the C++ library from lib/NAME beside its bin/, here as in its Debian package. So it needs no GCC where it runs.
 function(bundle_cxx_library name)
-  set_target_properties(${name} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/${name}" BUILD_WITH_INSTALL_RPATH ON)
+  set_target_properties(${name} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/${name}")
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/lib/${name})
   execute_process(COMMAND ${CMAKE_STRIP} --strip-unneeded -o ${CMAKE_BINARY_DIR}/lib/${name}/libstdc++.so.6 ${CXX_LIBRARY}
                   COMMAND_ERROR_IS_FATAL ANY)

@@ -25,7 +25,7 @@ function(standalone_program name program)
   add_executable(${name} EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${program}> $<TARGET_OBJECTS:rempart_standalone>)
   add_dependencies(${name} ${own} rempart_standalone)
   set_target_properties(${name} PROPERTIES OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/standalone
-                        SKIP_BUILD_RPATH ON LINKER_LANGUAGE CXX LINK_DEPENDS "${files}")
+                        INSTALL_RPATH "" LINKER_LANGUAGE CXX LINK_DEPENDS "${files}")
   set_property(TARGET ${name} PROPERTY POSITION_INDEPENDENT_CODE)  # unset, because CMake's -pie contradicts -static-pie
   target_link_options(${name} PRIVATE -fuse-ld=bfd -static-pie -pthread -Wl,--gc-sections)
   # A C++ library that was built for an older glibc refers to these weakly, which takes nothing out of libc.a.

@@ -11,7 +11,7 @@ control_plane_steps() {
   local tools
   tools=$(tools_dir)/bin
   [[ -x $tools/kwokctl ]] || has_go || say "20 install Go $(go_version)"
-  [[ -x $tools/kwokctl ]] || say '170 compile kwok, which simulates nodes'
+  [[ -x $tools/kwokctl ]] || say '250 compile kwok, which simulates nodes'
   [[ ! ${CLUSTER_PREBUILT:-} && ! -x $tools/kube-scheduler && ! -x $(prebuilt_dir)/bin/kube-apiserver ]] || return 0
   if command -v micromamba >/dev/null; then
     say '20 download Kubernetes and etcd from conda-forge'
@@ -27,7 +27,7 @@ missing_steps() {
   mapfile -t missing < <(missing_tools "${DEMO_PACKAGES[@]}")
   ((${#missing[@]} == 0)) || say "$((20 * ${#missing[@]})) download from conda-forge: ${missing[*]}"
   control_plane_steps
-  [[ ${REMPART_BUILT:-} || -x $ROOT/build/bin/rempart-keys ]] || say "450 compile Rempart into $ROOT/build"
+  [[ ${REMPART_BUILT:-} || -x $ROOT/build/bin/rempart-keys ]] || say "800 compile Rempart into $ROOT/build"
 }
 
 announce() {

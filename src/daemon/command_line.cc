@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "src/base/nearest.h"
+#include "src/daemon/environment.h"
 #include "src/daemon/version.h"
 
 namespace rempart {
@@ -26,6 +27,15 @@ std::string DescribeUnknownArguments(const CLI::App& app) {
     text += "\n";
   }
   return text + "See --help.\n";
+}
+
+// Debian 13's CLI11 drops a variable whose value fails a check, so a typo would give the default. This throws for it.
+void CheckDroppedVariables(CLI::App& app) {
+  for (CLI::Option* option : app.get_options()) {
+    const std::string value = FromEnvironment(option->get_envname().c_str()).value_or("");
+    if (option->count() == 0 && !value.empty()) option->add_result(value)->run_callback();
+  }
+  for (CLI::App* command : app.get_subcommands()) CheckDroppedVariables(*command);
 }
 
 }  // namespace
@@ -72,6 +82,7 @@ void AddLogOptions(CLI::App& app, DaemonOptions& options) {
 std::optional<EarlyEnd> ParseCommandLine(CLI::App& app, int argc, const char* const* argv) {
   try {
     app.parse(argc, argv);
+    CheckDroppedVariables(app);
   } catch (const CLI::ParseError& e) {
     if (e.get_exit_code() == 0)
       return EarlyEnd{e.get_name() == "CallForVersion" ? std::string(e.what()) + "\n" : app.help(), 0};

@@ -5,7 +5,6 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
-#include <stdexcept>
 #include <string_view>
 
 #include "operator/cli/common/flag_values.h"
@@ -34,12 +33,10 @@ CLI::Option* AddOutputFlag(CLI::App& command, std::string& format, std::vector<s
 
 CLI::Option* AddDryRunFlag(CLI::App& command, bool& dry_run, const std::string& help) {
   return command.add_flag("--dry-run", help)->each([&dry_run](const std::string& value) {
+    dry_run = value == "client" || value == "server";
     // Also every value that CLI11 accepts for a boolean flag.
-    try {
-      dry_run = value == "client" || value == "server" || (value != "none" && CLI::detail::to_flag_value(value) > 0);
-    } catch (const std::logic_error&) {
+    if (!dry_run && value != "none" && !CLI::detail::lexical_cast(value, dry_run))
       throw CLI::ValidationError("give client, server or none, not " + value);
-    }
   });
 }
 

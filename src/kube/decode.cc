@@ -212,8 +212,11 @@ bool HasMended(View object) {
 
 namespace {
 
-// What a text may be refused for that Go's decoder reads.
-bool CanBeMended(simdjson::error_code error) {
+// What a text may be refused for that Go's decoder reads. A template, because Debian 12's simdjson lacks one code.
+template <class Code>
+bool CanBeMended(Code error) {
+  if constexpr (requires { Code::BIGINT_ERROR; })
+    if (error == Code::BIGINT_ERROR) return true;
   return error == simdjson::UTF8_ERROR || error == simdjson::STRING_ERROR || error == simdjson::DEPTH_ERROR ||
          error == simdjson::NUMBER_ERROR;
 }

@@ -180,6 +180,8 @@ Outcome Exchange(Connection& connection, const std::string& host, const Request&
   Outcome outcome{.response = Fail(Error::Internal("no answer"))};
   // When it fails, what the server said before it closed (an answer, a TLS alert) tells more than that.
   const bool written = Write(connection, host, request, patience).has_value();
+  // A stop has shut the socket down, which a read would take for the server's doing.
+  if (!written && patience.stop.stop_requested()) return {.response = Fail(Patience::Stopped())};
   Answer answer(request, sink, patience.stop);
   beast::flat_buffer buffer(2 * kHeaderBytes);
   for (;;) {

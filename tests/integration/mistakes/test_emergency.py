@@ -1,5 +1,6 @@
 """The hold, the pause, the preview and protected deletions, as admins use them."""
 import json
+import shutil
 from contextlib import ExitStack
 
 import pytest
@@ -61,13 +62,15 @@ def assert_placement_is_enforced(live: LiveRegion) -> None:
 
 def test_page_leads_through_a_typo(live: LiveRegion, cleanup: ExitStack) -> None:
     values, before = live.folder / "rempart-values.yaml", uids(live)
+    has_promtool = shutil.which("promtool")  # hack/test runs this case without installing Prometheus
     (live.folder / "charts").symlink_to(ROOT / "charts")
     values.write_text(json.dumps(mistyped(live)))
     follow(live, "--dry-run -f", status=1)
     edit_values(mistyped(live), live, cleanup)
     wait_for_hold(live)
     follow(live, "rempart status", status=1)
-    assert {one for one in alerts(live) if "/" in one} == {"RempartLossHeld/region"}
+    if has_promtool:
+        assert {one for one in alerts(live) if "/" in one} == {"RempartLossHeld/region"}
     live.wait("the denial of new pods", lambda: live.try_pod(nodeName=PARIS[0]).denied("RP-101"))
     with pytest.raises(KeyServiceError, match="not in the region"):
         live.decrypts()
@@ -79,7 +82,8 @@ def test_page_leads_through_a_typo(live: LiveRegion, cleanup: ExitStack) -> None
     address = ("--address", f"https://127.0.0.1:{live.runner.keys_port}", "--ca-file", live.folder / "ca.crt")
     assert "AllowedByPause" in live.cluster.rempart("key", "uses", "payments", "-n", "acme", *address).stdout
     assert "The region is paused until" in live.cluster.rempart("report", "--html", "-").stdout
-    live.wait("the alert", lambda: "RempartRegionPaused/region" in alerts(live))
+    if has_promtool:
+        live.wait("the alert", lambda: "RempartRegionPaused/region" in alerts(live))
 
     values.write_text(json.dumps(live.values))
     follow(live, "helm upgrade")
@@ -90,6 +94,8 @@ def test_page_leads_through_a_typo(live: LiveRegion, cleanup: ExitStack) -> None
     follow(live, "$ kubectl rempart resume")
     live.wait_until_green()
     assert uids(live) == before
+    if not has_promtool:
+        pytest.skip("it passed, but its two alerts were not checked: there is no promtool; run hack/bootstrap prometheus")
 
 
 def test_hold_survives_a_restart_and_ends_when_confirmed(live: LiveRegion, cleanup: ExitStack) -> None:

@@ -110,8 +110,8 @@ def client_side_apply(cluster: Cluster, manifest: Object, denial: str = "") -> N
 
 
 def dry_run_replace(api: Api, changes: Mapping[str, object], denial: str = "") -> None:
-    body = edited(REGION, changes) | {"metadata": api.get("SovereignRegion", "lists")["metadata"]}
-    response = api.send("PUT", api.path("SovereignRegion", "lists"), body, dryRun="All", fieldValidation="Strict")
+    response = api.replace("SovereignRegion", "lists", lambda stored: edited(REGION, changes) | {"metadata": stored["metadata"]},
+                           dryRun="All", fieldValidation="Strict")
     assert response.denied(denial) if denial else response.ok, f"{changes}: {response.message}"
 
 

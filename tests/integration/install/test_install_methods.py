@@ -164,7 +164,7 @@ def test_helm_rollback_removes_the_allow_lists_of_a_later_revision(cluster: Clus
     helm("rollback", "rempart", 2)
     assert field(api.get("SovereignRegion", "france"), "spec.images.registries") == ["registry.example"]
     stored = api.get("SovereignRegion", "france")
-    assert api.send("PUT", api.path("SovereignRegion", "france"), stored | {"spec": FRANCE}).denied("unrestricted")
+    assert api.replace("SovereignRegion", "france", lambda current: current | {"spec": FRANCE}).denied("unrestricted")
     with pytest.raises(AssertionError, match="unrestricted"):
         helm(*upgrade)
     helm("uninstall", "rempart")

@@ -14,7 +14,6 @@ from lib.helm import has_helm4, helm3, newest_helm
 from lib.paths import CHART
 from lib.process import Result
 from lib.supplier import custom_resource
-from lib.wait import wait_until
 from lib.workloads import dry_run, pod, pod_spec, wait_for_current
 
 SPEC = {"country": "FR", "hosting": FRANCE["hosting"], "images": {"registries": ["registry.example"]}}
@@ -52,18 +51,11 @@ class Installation:
         assert "Audit mode" in self.status()
         self.said = cluster.rempart("enforce", "france", "--yes", cwd=work).output
 
-    def run(self, *words: object, status: int | None = 0) -> Result:
+    def run(self, *words: object, status: int = 0) -> Result:
         return self.cluster.run(self.helm, *words, "-n", NAMESPACE, status=status)
 
     def upgrade(self, *flags: object, status: int = 0) -> Result:
-        """A forced upgrade fails if the operator writes the region's status between Helm's read and its write. Then it is repeated."""
-        def attempt() -> Result | None:
-            done = self.run("upgrade", "--install", "rempart", CHART, "--create-namespace", "--skip-crds", "-f", self.values, *flags, status=None)
-            return None if "the object has been modified" in done.stderr else done
-
-        result = wait_until("an upgrade without a conflict", attempt)
-        assert result.status == status, result.output
-        return result
+        return self.run("upgrade", "--install", "rempart", CHART, "--create-namespace", "--skip-crds", "-f", self.values, *flags, status=status)
 
     def remove(self) -> None:
         self.run("uninstall", "rempart")

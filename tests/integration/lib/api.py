@@ -21,6 +21,7 @@ Object = dict[str, Any]
 Objects = list[Object]
 Manifest = Object | Path | str  # an object, a YAML file, or YAML text
 VERSION = "rempart.dev/v1alpha1"
+CONFLICT = "the object has been modified"
 
 
 class _Loader(yaml.CSafeLoader):
@@ -90,7 +91,7 @@ class Api:
     """Acts as the current user of a kubeconfig. Any thread may call it.
 
     `kind` is a Kind, such as "Pod" or "TenantKey". Extra keywords become query parameters: dryRun="All", labelSelector="a=b".
-    `send` returns any response. The other methods raise ApiError.
+    `send` and `replace` return any response. The other methods raise ApiError.
     """
 
     def __init__(self, kubeconfig: Path) -> None:
@@ -222,6 +223,14 @@ class Api:
 
     def patch(self, kind: str, name: str, patch: Object | Objects, namespace: str = "", **query: object) -> Object:
         return self.call("PATCH", self.path(kind, name, namespace), patch, **query)
+
+    def replace(self, kind: str, name: str, change: Callable[[Object], Object], **query: Any) -> Response:
+        """Writes what `change` makes of the stored object, and returns any response but a conflict with a controller's write."""
+        def attempt() -> Response | None:
+            response = self.send("PUT", self.path(kind, name), change(self.get(kind, name)), **query)
+            return None if response.denied(CONFLICT) else response
+
+        return wait_until(f"a write of {kind} {name} without a conflict", attempt)
 
     def delete(self, kind: str, name: str, namespace: str = "", missing_ok: bool = False, **query: Any) -> None:
         """Does not wait for finalizers: see wait_for_deletion."""

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, ClassVar, Self
 
-from lib.api import Api, Object, load
+from lib.api import CONFLICT, Api, Object, load
 from lib.chart import NAMESPACE
 from lib.net import create_certificate
 from lib.paths import CACHE, CHART, CRDS, ROOT, temp_dir
@@ -25,8 +25,11 @@ class ClusterClient:
         self.env = {"KUBECONFIG": str(kubeconfig), "KUBECACHEDIR": str(temp_dir("discovery"))}
 
     def run(self, *command: object, env: Env | None = None, **options: Any) -> Result:
+        """`kubectl replace` and a forced Helm upgrade fail if a controller writes between their read and their write. Then they are repeated."""
         __tracebackhide__ = True
-        return run(*command, env={**self.env, **(env or {})}, **options)
+        program, *arguments = map(str, command)
+        replaces = Path(program).name in ("kubectl", "helm") and {"replace", "--force", "--force-replace"}.intersection(arguments)
+        return run(*command, env={**self.env, **(env or {})}, repeat_on=CONFLICT if replaces else "", **options)
 
     def kubectl(self, *arguments: object, **options: Any) -> Result:
         __tracebackhide__ = True

@@ -32,10 +32,26 @@ class Result:
 
 
 def run(*command: object, stdin: str = "", env: Env | None = None, cwd: Path | None = None, status: int | None = 0, fails: bool = False,
-        timeout: float = 600) -> Result:
-    """Runs a command and checks its exit status. `status=None` accepts any, and `fails=True` any but 0 or a signal."""
+        timeout: float = 600, repeat_on: str = "") -> Result:
+    """Runs a command and checks its exit status. `status=None` accepts any, and `fails=True` any but 0 or a signal.
+
+    The command is repeated while its stderr contains `repeat_on`.
+    """
     __tracebackhide__ = True
-    words, pipe = [str(word) for word in command], subprocess.PIPE
+    words = [str(word) for word in command]
+
+    def attempt() -> Result | None:
+        done = _run_once(words, stdin, env, cwd, timeout)
+        return None if repeat_on and repeat_on in done.stderr else done
+
+    result = wait_until(f"{shlex.join(words)} to end without {repeat_on!r}", attempt)
+    if not (result.status > 0 if fails else status in (None, result.status)):
+        raise AssertionError(f"{shlex.join(words)} exited with status {result.status}:\n{result.output}")
+    return result
+
+
+def _run_once(words: list[str], stdin: str, env: Env | None, cwd: Path | None, timeout: float) -> Result:
+    pipe = subprocess.PIPE
     with subprocess.Popen(words, stdin=pipe, stdout=pipe, stderr=pipe, env=environment(env), cwd=cwd) as child:
         try:
             stdout, stderr = child.communicate(stdin.encode(), timeout)
@@ -46,10 +62,7 @@ def run(*command: object, stdin: str = "", env: Env | None = None, cwd: Path | N
             finally:
                 child.kill()
             raise
-    result = Result(child.returncode, stdout.decode(errors="replace"), stderr.decode(errors="replace"))
-    if not (result.status > 0 if fails else status in (None, result.status)):
-        raise AssertionError(f"{shlex.join(words)} exited with status {result.status}:\n{result.output}")
-    return result
+    return Result(child.returncode, stdout.decode(errors="replace"), stderr.decode(errors="replace"))
 
 
 class Process:

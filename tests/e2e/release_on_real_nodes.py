@@ -15,7 +15,7 @@ from framework.tenant import Tenant
 from lib.api import Object, condition, field, load
 from lib.chart import NAMESPACE
 from lib.pages import code_blocks, yaml_block
-from lib.paths import ROOT, shell_path, temp_dir
+from lib.paths import CACHE, ROOT, shell_path, temp_dir
 from lib.process import Result, run
 from lib.release import CHART_REPOSITORY, IMAGE_REPOSITORY, VERSION, release_folder
 from lib.supplier import public_key
@@ -175,7 +175,8 @@ def test_clone_of_a_git_url_runs_the_quick_start(cluster: RealCluster, registrie
     clone = temp_dir("clone") / "rempart"
     run("git", "-c", "safe.directory=*", "clone", "-q", f"file://{ROOT}", clone)
     admin = Admin(cluster, registries, clone)
-    admin.shell(FROM_GIT)
+    # The build needs this machine's compiler, and reuses what was compiled for the release.
+    admin.shell(FROM_GIT, PATH=f"{shell_path('image_tools_dir')}/bin:{os.environ['PATH']}", XDG_CACHE_HOME=CACHE.parent)
     installation = AdminsInstallation(admin, cluster, registries)
     assert running_images(cluster, "status.containerStatuses.0.imageID") == {installation.image}
     assert run("git", "rev-parse", "--short=12", "HEAD", cwd=clone).stdout.strip() in installation.shell("kubectl rempart --version").stdout

@@ -24,9 +24,11 @@ set(REMPART_COMMIT "unknown" CACHE STRING "commit that --version names (hack/bui
 find_program(CCACHE ccache)
 if(CCACHE)
   # What one checkout compiled serves the others. ccache asks for the two sloppinesses where a header is precompiled; no source of
-  # ours has __DATE__ or __TIME__.
+  # ours has __DATE__ or __TIME__. Unless it knows that a compiler is GCC, it reuses no precompiled header from another checkout, and
+  # so no object. The name of hack/toolchain's c++ does not tell it.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=true
-                                  CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=true ${CCACHE})
+                                  CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=true
+                                  CCACHE_COMPILERTYPE=$<IF:$<CXX_COMPILER_ID:GNU>,gcc,clang> ${CCACHE})
 endif()
 find_program(MOLD mold)
 if(MOLD AND NOT REMPART_SANITIZE AND NOT CMAKE_CROSSCOMPILING)

@@ -76,7 +76,7 @@ TEST(RegionChoice, WhatIsExemptIsNotJudgedBeforeItIsThereEither) {
       EXPECT_THAT(Said((*choice)->JudgeOf(exempt)), ElementsAre("(not judged)")) << exempt;
     EXPECT_THAT(Said((*choice)->JudgeOf("acme")), ElementsAre("france", "the same in all"));
   }
-  const auto two = Choose({{france, Region("germany")}, {{}}});
+  const auto two = Choose({{france, Region("germany")}, std::vector<api::Namespace>()});
   EXPECT_EQ((*two)->JudgeOf("kube-system"), nullptr);
   EXPECT_THAT((*two)->Unknown(), IsEmpty());
   EXPECT_EQ((*two)->JudgeOf("monitoring"), nullptr);
@@ -134,7 +134,7 @@ TEST(RegionChoice, WithoutARegionToJudgeBy) {
   EXPECT_THAT(Choose({}).error().message, HasSubstr("no SovereignRegion"));
   auto broken = Region("france");
   broken.invalid = "spec.country: no";
-  EXPECT_EQ(Choose({{Region("germany"), broken}, {{}}}).error().message, "spec.country: no");
+  EXPECT_EQ(Choose({{Region("germany"), broken}, std::vector<api::Namespace>()}).error().message, "spec.country: no");
 }
 
 }  // namespace

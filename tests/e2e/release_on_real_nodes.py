@@ -14,6 +14,7 @@ from framework.registries import Registries
 from framework.tenant import Tenant
 from lib.api import Object, condition, field, load
 from lib.chart import NAMESPACE
+from lib.history import clone_into
 from lib.pages import code_blocks, yaml_block
 from lib.paths import CACHE, ROOT, shell_path, temp_dir
 from lib.process import Result, run
@@ -172,8 +173,7 @@ def test_release_runs_the_quick_start_and_updates_through_its_own_airlock(cluste
 
 
 def test_clone_of_a_git_url_runs_the_quick_start(cluster: RealCluster, registries: Registries) -> None:
-    clone = temp_dir("clone") / "rempart"
-    run("git", "-c", "safe.directory=*", "clone", "-q", f"file://{ROOT}", clone)
+    clone = clone_into(temp_dir("clone") / "rempart")
     admin = Admin(cluster, registries, clone)
     # The build needs this machine's compiler, and reuses what was compiled for the release.
     admin.shell(FROM_GIT, PATH=f"{shell_path('image_tools_dir')}/bin:{os.environ['PATH']}", XDG_CACHE_HOME=CACHE.parent)

@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from lib.paths import ROOT, bootstrap, log_dir, temp_dir
+from lib.history import clone_into
+from lib.paths import bootstrap, log_dir, temp_dir
 from lib.process import run
 
 TIMEOUT = 2 * 3600
@@ -29,7 +30,7 @@ def debian() -> Path:
     run("cp", "-rL", "/usr/local/share/ca-certificates", root / "usr/local/share")
     shutil.copy("/etc/ssl/certs/ca-certificates.crt", root / "etc/ssl/certs")
     shutil.copy(micromamba, root / "usr/bin")
-    run("git", "-c", "safe.directory=*", "clone", "-q", f"file://{ROOT}", root / "rempart")
+    clone_into(root / "rempart")
     return root
 
 

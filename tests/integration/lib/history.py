@@ -1,4 +1,4 @@
-"""Extracts files of earlier commits, for upgrade tests."""
+"""Clones this repository, and extracts files of earlier commits for upgrade tests."""
 import unittest
 from pathlib import Path
 from typing import Any
@@ -13,6 +13,12 @@ LAST_RELEASE = "d4f1f55babe350282e0fb4076b78b819de869679"
 
 def git(*arguments: object, **options: Any) -> Result:
     return run("git", "-c", f"safe.directory={ROOT}", "-C", ROOT, *arguments, **options)
+
+
+def clone_into(folder: Path, *flags: str) -> Path:
+    """Returns the folder, with the last commit and none of the checkout's uncommitted changes."""
+    run("git", "-c", "safe.directory=*", "clone", "-q", *flags, f"file://{ROOT}", folder)
+    return folder
 
 
 def has_commit(commit: str) -> bool:

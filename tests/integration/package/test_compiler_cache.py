@@ -1,7 +1,8 @@
 """hack/release builds in a fresh clone, which must not compile again what another checkout has."""
 from pathlib import Path
 
-from lib.paths import ROOT, bootstrap
+from lib.history import clone_into
+from lib.paths import bootstrap
 from lib.process import run
 
 OBJECT = "src/CMakeFiles/rempart_zstd.dir/Unity/unity_0_cxx.cxx.o"  # a small one that uses a precompiled header
@@ -11,7 +12,7 @@ def test_second_clone_compiles_nothing(work: Path) -> None:
     bootstrap("cpp")
     cache = {"CCACHE_DIR": work / "ccache"}
     for clone in (work / "first", work / "second"):
-        run("git", "-c", "safe.directory=*", "clone", "-q", f"file://{ROOT}", clone)
+        clone_into(clone)
         run("cmake", "--preset", "release", cwd=clone)
         run("ccache", "--zero-stats", env=cache)
         run("ninja", "-C", clone / "build/release", OBJECT, env=cache)

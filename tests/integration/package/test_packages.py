@@ -9,7 +9,7 @@ from old_programs import BUILD_TIMEOUT
 
 from lib.chart import NAMESPACE
 from lib.cluster import Cluster
-from lib.history import git
+from lib.history import clone_into, git
 from lib.paths import ROOT, bootstrap, temp_dir
 from lib.process import Process, run
 from lib.workloads import wait_for_current
@@ -35,9 +35,7 @@ def dist() -> Path:
 
 @pytest.fixture(scope="module")
 def clone() -> Path:
-    folder = temp_dir() / "clone"
-    run("git", "-c", "safe.directory=*", "clone", "-q", f"file://{ROOT}", folder)
-    return folder
+    return clone_into(temp_dir() / "clone")
 
 
 @pytest.fixture(scope="module")

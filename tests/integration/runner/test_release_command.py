@@ -4,6 +4,7 @@ from pathlib import Path
 import pytest
 
 from lib.api import load
+from lib.history import clone_into
 from lib.paths import ROOT, optional_tool
 from lib.process import run
 from lib.release import VERSION
@@ -13,8 +14,7 @@ URL = ("--url", "https://git.example/rempart")
 
 @pytest.fixture
 def clone(work: Path) -> Path:
-    run("git", "-c", "safe.directory=*", "clone", "-q", "--depth=1", f"file://{ROOT}", work / "clone")
-    return work / "clone"
+    return clone_into(work / "clone", "--depth=1")
 
 
 @pytest.mark.parametrize(("arguments", "words"), [
